@@ -21,11 +21,17 @@ mod facts;
 mod findings;
 pub mod locations;
 mod output;
+#[cfg(test)]
+#[path = "../../test-cluster/tests/script/mod.rs"]
+mod script;
 mod sort;
+
+#[cfg(test)]
+use test_cluster::{events, rule, wording};
 
 pub use explainer::install;
 pub use facts::stuck;
 pub use findings::{explain, is_check};
 pub use output::post_run;
-pub use output::report::{Report, failure, summary};
+pub use output::report::{Report, failure};
 pub use output::timeline_page::timeline_page;

@@ -56,8 +56,9 @@
 //! });
 //! ```
 //!
-//! This crate only joins two others for the suites: `test-runner`, which runs a test, and `failure-report`, which explains its
-//! failure. The other crates of the harness use `test-runner`, so that none of them depends on `failure-report`.
+//! This crate only joins two others for the suites: `test-runner`, which runs a test, and `failure-report`, which
+//! explains its failure. The other crates of the harness use `test-runner`, so that none of them depends on
+//! `failure-report`.
 //!
 //! No file here depends on a particular solution: the `tests/` folder of each lab tells the cluster how to make its
 //! servers, and what their messages mean.

@@ -21,6 +21,9 @@ mod play;
 pub mod probe;
 mod runner;
 pub mod scene;
+#[cfg(test)]
+#[path = "../../test-cluster/tests/script/mod.rs"]
+mod script;
 mod server;
 pub mod shadow;
 mod solution;
@@ -34,3 +37,5 @@ pub use testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};
 // It installs the explainer, which knows the checks that a counterexample may name.
 #[cfg(test)]
 use labtest as _;
+#[cfg(test)]
+use test_cluster::{events, rule, wording};

@@ -1,8 +1,8 @@
 //! The channel between a program and a suite.
 //!
 //! The program starts the suite for one test, with the [`VARIABLE`] set and a Unix socket as standard input. It writes
-//! a [`Request`], and reads one [`Message`] for each seed and one for the end. Where there are no such sockets, standard
-//! input is a file, in which the messages follow the request.
+//! a [`Request`], and reads one [`Message`] for each seed and one for the end. Where there are no such sockets,
+//! standard input is a file, in which the messages follow the request.
 //!
 //! Both are encoded with `bincode`, with numbers of fixed size. The request's nonce and the [`VERSION`] come before
 //! each message, so that a reader of another version can tell.

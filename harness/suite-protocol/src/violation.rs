@@ -8,8 +8,6 @@ use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 
-use crate::rules;
-
 /// Why a run failed. `R` is the rule: the full record within the run, and only its name elsewhere.
 ///
 /// Any text can be converted to a violation. A check that knows more adds it:
@@ -113,18 +111,6 @@ impl<R> Violation<R> {
         Err(Box::new(self))
     }
 
-    /// Whether the violation holds for every run, whatever the test does to the servers. This is true for the
-    /// violations found by oracles and for those that say that nothing happened although it could have. Other
-    /// violations come from the test itself, which may have relied on a crash.
-    pub fn is_of_any_run(&self) -> bool
-    where
-        R: AsRef<str>,
-    {
-        const OF_WAITING: [&str; 2] = [rules::NO_AGREEMENT.id, rules::CLERKS_ANSWERED.id];
-        let of_waiting = |rule: &R| OF_WAITING.contains(&rule.as_ref());
-        self.rule.as_ref().is_some_and(|rule| self.place.is_none() || of_waiting(rule))
-    }
-
     /// A text that is equal for failures with the same symptom: the rule, or else the location, or else the headline
     /// without its numbers. Grades store it, so its form must not change.
     pub fn key(&self) -> String
@@ -180,18 +166,6 @@ mod tests {
         let violation = Violation::new("server 2 voted twice\nfor 0 and for 1").server(2).term(5).index(7);
         let (rule, place) = (Some("one-vote-per-term".to_owned()), Some("raft/src/raft.rs:12:9".to_owned()));
         Violation { rule, place, core: vec![3], file: Some("a page".into()), ..violation.shown_by([8, 9]) }
-    }
-
-    #[test]
-    fn rules_for_every_run_are_distinguished_from_checks_of_a_test() {
-        let mut violation = full();
-        assert!(!violation.is_of_any_run(), "a check of the test");
-        violation.place = None;
-        assert!(violation.is_of_any_run(), "an oracle");
-        (violation.rule, violation.place) = (Some("no-agreement".into()), Some("raft/tests/a.rs:1:1".into()));
-        assert!(violation.is_of_any_run());
-        violation.rule = None;
-        assert!(!violation.is_of_any_run());
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! [`Explainer`]: the interface between the crate that runs a test and the crate that explains its failure.
 //!
-//! `failure-report` implements it, and is compiled without optimisation. The runner therefore must not depend on that crate.
+//! `failure-report` implements it, and is compiled without optimisation. The runner therefore must not depend on that
+//! crate.
 
 use std::sync::OnceLock;
 

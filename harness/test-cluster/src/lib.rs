@@ -3,8 +3,8 @@
 //! This code runs at every message, unlike that of `failure-report`. As a crate of its own, it is optimised more, and
 //! compiled while other crates still are.
 //!
-//! Suites use `labtest` and `service-testbed`, which re-export what suites need of this crate. The rest is public for the
-//! harness alone. Log lines name `labtest`, because users filter them by that name.
+//! Suites use `labtest` and `service-testbed`, which re-export what suites need of this crate. The rest is public for
+//! the harness alone. Log lines name `labtest`, because users filter them by that name.
 //!
 //! The folders are layers. Each uses only those below it, and the files beside the folders:
 //!
@@ -32,6 +32,9 @@ pub mod order;
 pub mod out_of_line;
 pub mod rule;
 pub mod run;
+#[cfg(test)]
+#[path = "../tests/script/mod.rs"]
+mod script;
 pub mod style;
 pub mod text;
 pub mod wording;

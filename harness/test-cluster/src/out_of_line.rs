@@ -1,7 +1,7 @@
 //! Locks for `failure-report`, whose machine code is in this crate.
 //!
-//! `failure-report` is not optimised. If it called `Mutex::lock` itself, it would compile the standard library's generic
-//! compare-and-swap, and a suite would reuse that copy for its own locks. The simulator finds an unlock only in
+//! `failure-report` is not optimised. If it called `Mutex::lock` itself, it would compile the standard library's
+//! generic compare-and-swap, and a suite would reuse that copy for its own locks. The simulator finds an unlock only in
 //! optimised code, so threads would no longer stall there. The functions here are not generic, and a guard is a trait
 //! object, so the caller compiles nothing of the lock. The simulator's self-test shows whether that has worked.
 
@@ -13,7 +13,7 @@ use suite_protocol::Notes;
 
 use crate::events::Events;
 use crate::run::log_buffer::LogBuffer;
-use crate::run::{Attachments, Lives, Phase, Run, Status};
+use crate::run::{Attachments, Lives, Phase, Run, RunProgress};
 
 /// Holds a lock until it is dropped.
 pub struct Guard<'a, T>(Box<dyn DerefMut<Target = T> + 'a>);
@@ -66,4 +66,4 @@ macro_rules! acquire {
     )*};
 }
 
-acquire!(Attachments, Events, Lives, LogBuffer, Notes, Status, Vec<Phase>, Option<Box<dyn Any + Send>>);
+acquire!(Attachments, Events, Lives, LogBuffer, Notes, RunProgress, Vec<Phase>, Option<Box<dyn Any + Send>>);

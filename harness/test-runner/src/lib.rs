@@ -22,12 +22,17 @@ pub mod process;
 mod reports;
 mod runner;
 pub mod scenario;
+#[cfg(test)]
+#[path = "../../test-cluster/tests/script/mod.rs"]
+mod script;
 pub mod swarm;
 
 #[cfg(test)]
 labsim::before_main!(failure_report::install);
 
 pub use test_cluster::events;
+#[cfg(test)]
+use test_cluster::wording;
 use test_cluster::{cluster, name, oracles, rule, run, text};
 
 pub use cluster::table::{table, table_with_variables};

@@ -2,13 +2,13 @@
 
 use labsim::{Excess, ThreadDump};
 use test_cluster::events::Endpoint;
-use test_cluster::out_of_line::Acquire;
 use test_cluster::rule::Violation;
-use test_cluster::run::{Failure, Run};
+use test_cluster::run::Failure;
 
 use super::backtrace;
 use super::failure_scope::About;
 use super::stuck::hanging;
+use crate::facts::record::RunRecord;
 
 type RunReport = labsim::RunReport<String>;
 
@@ -39,16 +39,14 @@ pub(crate) fn of_end(report: &RunReport) -> Option<Failure> {
 }
 
 /// The reason why a run failed, for the program that started the test. If the run was ended while a thread held a lock
-/// of the harness, the record has less.
-pub(crate) fn record(run: &Run, report: &RunReport) -> Option<Violation> {
+/// of the harness, the violation says less.
+pub(crate) fn violation(record: &RunRecord<'_>, report: &RunReport) -> Option<Violation> {
     report.result.as_ref().err()?;
-    let progress = run.shared.progress.after_end(run);
-    let events = run.shared.events.after_end(run);
     let about = |failure: &Failure| {
-        let servers = events.as_ref().map(|events| About::of(failure, events).servers).unwrap_or_default();
+        let servers = record.events().map(|events| About::of(failure, events).servers).unwrap_or_default();
         Violation { servers, text: failure.text(), ..failure.violation.clone() }
     };
-    if let Some(failure) = progress.as_ref().and_then(|progress| progress.failure.as_ref()) {
+    if let Some(failure) = record.failure() {
         return Some(about(failure));
     }
     let failure = of_end(report)?;

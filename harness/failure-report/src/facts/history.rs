@@ -23,7 +23,7 @@ pub(crate) struct History<'a> {
     pub(crate) groups: Option<Groups>,
     pub(crate) events: Vec<&'a Event>,
     /// The RPCs between servers, in the order in which they were made.
-    pub(crate) calls: Vec<Call<'a>>,
+    pub(crate) calls: Vec<Rpc<'a>>,
     /// The candidacies, in the order in which they began.
     pub(crate) elections: Vec<Election>,
     /// The leaders and their terms, in the order of their first messages as leaders.
@@ -45,7 +45,7 @@ impl Moment {
 }
 
 /// An RPC from one server to another.
-pub(crate) struct Call<'a> {
+pub(crate) struct Rpc<'a> {
     pub(crate) from: usize,
     pub(crate) to: usize,
     pub(crate) method: &'static str,
@@ -165,7 +165,7 @@ impl<'a> History<'a> {
                     places.insert(message.call, (self.calls.len(), 0));
                     let (from, to, request) = (from.server, to.server, &*message.content);
                     let (method, arrived, reply, heard, lost) = (message.method, None, None, None, None);
-                    self.calls.push(Call {
+                    self.calls.push(Rpc {
                         from,
                         to,
                         method,
@@ -342,7 +342,7 @@ pub(crate) fn gets_snapshot(server: usize, upto: u64, event: &Event) -> bool {
     snapshot_by(server, event).or_else(|| snapshot_for(server, event)) == Some(upto)
 }
 
-impl<'a> Call<'a> {
+impl<'a> Rpc<'a> {
     /// The request and the reply, if this is an AppendEntries with a reply.
     pub(crate) fn appended(&self) -> Option<(&'a AppendEntries, &'a AppendEntriesReply)> {
         match (self.request, self.reply?.0) {
@@ -360,12 +360,10 @@ impl<'a> Call<'a> {
 
     /// The last index of the snapshot, if this is an InstallSnapshot that got a reply in the leader's term.
     pub(crate) fn installed(&self) -> Option<u64> {
-        match (self.request, self.reply?.0) {
-            (Content::InstallSnapshot(asked), Content::InstallSnapshotReply { term, .. }) => {
-                (*term <= asked.term).then_some(asked.last_included_index)
-            }
-            _ => None,
-        }
+        self.reply?
+            .0
+            .acknowledges(self.request)
+            .filter(|_| matches!(self.request, Content::InstallSnapshot(_)))
     }
 
     /// The request and whether the vote was granted, if this is a RequestVote with a reply.

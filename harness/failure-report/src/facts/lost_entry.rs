@@ -48,7 +48,7 @@ pub(crate) fn damage(server: usize, index: u64, events: &Events) -> Option<Numbe
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script;
+    use crate::script;
 
     use super::*;
 

@@ -11,6 +11,7 @@ pub(crate) mod history;
 pub(crate) mod lost_entry;
 pub(crate) mod message_text;
 pub(crate) mod readings;
+pub(crate) mod record;
 pub(crate) mod relevant_events;
 pub(crate) mod requests;
 pub(crate) mod rows;

@@ -573,7 +573,7 @@ pub(crate) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script::{self, Script};
+    use crate::script::{self, Script};
     use test_cluster::rule::Violation;
 
     use super::*;

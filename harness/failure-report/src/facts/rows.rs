@@ -42,11 +42,13 @@ pub(crate) struct Row {
     pub(crate) text: String,
     /// The first of the calls that the row stands for, and their number.
     pub(crate) calls: Option<(CallId, usize)>,
+    /// The name on the network of whoever has made those calls.
+    pub(crate) caller: Option<String>,
 }
 
 impl Row {
     pub(crate) fn new(moment: Moment, strand: Strand, text: String) -> Row {
-        Row { moment, last_at: moment.at, strand, text, calls: None }
+        Row { moment, last_at: moment.at, strand, text, calls: None, caller: None }
     }
 
     /// Whether even the shortest form of a report has this row.

@@ -135,7 +135,7 @@ impl Trail {
     /// Keeps only the rows that show the failure, and the last other calls of their callers.
     pub(crate) fn keep_witness(&mut self) {
         let is_witness = |row: &Row| row.strand == Strand::Suspected;
-        let caller = |row: &Row| row.text.split_once(" -> ").map(|(caller, _)| caller.to_owned());
+        let caller = |row: &Row| row.caller.clone();
         let callers = Vec::from_iter(self.rows.iter().filter(|row| is_witness(row)).filter_map(caller));
         let is_theirs =
             |row: &&Row| !is_witness(row) && caller(row).is_some_and(|its| callers.contains(&its));
@@ -354,6 +354,7 @@ impl<'a> Fold<'a> {
             strand: *strand,
             text,
             calls: Some((first.call(), *times)),
+            caller: Some(first.caller()),
         }
     }
 }
@@ -397,7 +398,7 @@ fn bracketed(remarks: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script::Script;
+    use crate::script::Script;
     use test_cluster::rule::Violation;
 
     use super::*;

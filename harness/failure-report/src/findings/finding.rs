@@ -8,7 +8,7 @@ use test_cluster::oracles::rules;
 use test_cluster::rule::Rule;
 
 use crate::facts::action::{Action, Trigger};
-use crate::facts::requests::life::Life;
+use crate::facts::requests::life::RequestTrace;
 use crate::facts::variable::Variable;
 
 /// For how many events lines are recorded after a message arrives, and before one is sent. Each takes about 0.3 ms.
@@ -41,7 +41,7 @@ pub(crate) struct Finding {
     /// The violation found by the check, if the finding is a wrong step that the variables show.
     pub(crate) step: Option<RejectedStep>,
     /// The way of the request, if the finding is about one. Its lines are in the evidence.
-    pub(crate) life: Option<Life>,
+    pub(crate) life: Option<RequestTrace>,
     /// The events before which the origin's handler ran beside one other, if the failure is about both results.
     pub(crate) overlap: Option<Range<Number>>,
 }
@@ -110,7 +110,7 @@ pub(crate) enum Origin {
     /// The function that made the message, or the applied entry, of this event.
     Sender(Event),
     /// The tested lab's line that sent the RPC of this event.
-    Call(Event),
+    Rpc(Event),
     /// This call of the persister.
     Save(Place),
     /// The code that starts a server in this event.
@@ -160,10 +160,20 @@ pub(crate) enum WriteFault {
 }
 
 impl Origin {
+    /// The handler of the message that arrives in this event.
+    pub(crate) fn handler(event: &Event) -> Origin {
+        Origin::Handler(event.clone())
+    }
+
+    /// The code that sends the message of this event.
+    pub(crate) fn sender(event: &Event) -> Origin {
+        Origin::Sender(event.clone())
+    }
+
     /// The number of the first event after the origin's own, if it has one.
     fn next_event(&self) -> Number {
         match self {
-            Origin::Handler(event) | Origin::Sender(event) | Origin::Call(event) | Origin::Restart(event) => {
+            Origin::Handler(event) | Origin::Sender(event) | Origin::Rpc(event) | Origin::Restart(event) => {
                 event.number + 1
             }
             _ => Number::MAX,

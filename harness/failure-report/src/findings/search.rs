@@ -190,7 +190,7 @@ pub(crate) fn is_of_raft(failure: &Failure, events: &Events) -> bool {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use test_cluster::events::script::{self, Script};
+    use crate::script::{self, Script};
 
     use super::*;
 
@@ -232,7 +232,7 @@ pub(super) mod tests {
             Origin::Unknown => "unknown".to_owned(),
             Origin::Handler(event) => format!("the handler of event {}", event.number),
             Origin::Sender(event) => format!("the sender of event {}", event.number),
-            Origin::Call(event) => format!("the call of event {}", event.number),
+            Origin::Rpc(event) => format!("the call of event {}", event.number),
             Origin::Write(_, variable, _) => format!("the write of {}", variable.name()),
             Origin::Restart(event) => format!("the restart of event {}", event.number),
             Origin::Function(name) => format!("`{name}`"),
@@ -271,7 +271,7 @@ pub(super) mod tests {
         let owner = match &lead.origin {
             Origin::Stage(stage, _) => format!("{stage:?}"),
             Origin::Handler(_) => "the handler".to_owned(),
-            Origin::Call(_) => "the call".to_owned(),
+            Origin::Rpc(_) => "the call".to_owned(),
             other => origin(other),
         };
         let part = if lead.has_right_inputs { "caused by" } else { "showed in" };

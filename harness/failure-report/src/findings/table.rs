@@ -61,9 +61,9 @@ pub(super) fn earliest_broken_rule(case: &Case<'_>) -> Option<Finding> {
 mod tests {
     use std::time::Duration;
 
+    use crate::script::{self, Script};
     use test_cluster::events::Groups;
     use test_cluster::events::cluster_state::ClusterState;
-    use test_cluster::events::script::{self, Script};
     use test_cluster::oracles::rules;
     use test_cluster::run::Failure;
 

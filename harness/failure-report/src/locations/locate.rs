@@ -8,9 +8,9 @@ use labsim::ThreadDump;
 use labsim::coverage::{Coverage, Line, Stretch};
 use test_cluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Transition};
 
+use super::inquiry::{Inquiry, Threads, WatchedValue, Watchpoint};
 use super::location::is_same_time;
 use super::recording::Recording;
-use super::request::{Goal, Request, Threads, Watchpoint};
 use super::sources::{Function, Sources};
 use super::stages::call_at;
 use crate::facts::basis::Basis;
@@ -80,7 +80,7 @@ pub(super) fn moment(origin: &Origin, events: &Events) -> Option<Duration> {
         }
         Origin::Handler(event) if message(event)?.is_reply => Some(event.at),
         Origin::Handler(event) => is_same_time(reply_to(event, events)?.at, event.at).then_some(event.at),
-        Origin::Sender(event) | Origin::Call(event) | Origin::Start(event) | Origin::Restart(event) => {
+        Origin::Sender(event) | Origin::Rpc(event) | Origin::Start(event) | Origin::Restart(event) => {
             Some(event.at)
         }
         _ => None,
@@ -99,7 +99,7 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
         Origin::Handler(event) => {
             (event.number + 1, reply_to(event, events).map_or(event.number + WINDOW, |reply| reply.number))
         }
-        Origin::Sender(event) | Origin::Call(event) => (event.number.saturating_sub(WINDOW), event.number),
+        Origin::Sender(event) | Origin::Rpc(event) => (event.number.saturating_sub(WINDOW), event.number),
         // No line is needed, but the record also finds the sources.
         Origin::Function(_) | Origin::Save(_) => return 0..1,
         Origin::Start(event) | Origin::Restart(event) => (event.number + 1, event.number + 1),
@@ -109,13 +109,15 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
 }
 
 /// The record that is needed to locate a finding.
-pub(super) fn request(finding: &Finding, events: &Events) -> Request {
+pub(super) fn request(finding: &Finding, events: &Events) -> Inquiry {
     let watchpoint = if let Origin::Write(at, variable, fault) = finding.origin {
         let Transition { life, from, to, .. } = &events.inspection().steps[at];
         let during = from.at.as_nanos() as u64 + 1..to.at.as_nanos() as u64 + 1;
         let lost = first_lost(&from.values, &to.values, u64::MAX).filter(|_| fault == WriteFault::Deletion);
-        let goal = lost
-            .map_or_else(|| Goal::Value(variable.of(&to.values)), |(index, term)| Goal::Lacks(index, term));
+        let goal = lost.map_or_else(
+            || WatchedValue::Value(variable.of(&to.values)),
+            |(index, term)| WatchedValue::Lacks(index, term),
+        );
         Some(Watchpoint { server: life.server, during, variable, goal })
     } else {
         None
@@ -127,7 +129,7 @@ pub(super) fn request(finding: &Finding, events: &Events) -> Request {
         Some(_) => finding.server.map_or(Threads::None, Threads::Of),
     };
     let lines = finding.overlap.clone().unwrap_or_else(|| window(&finding.origin, events));
-    Request { lines, threads, watchpoint, ..Request::default() }
+    Inquiry { lines, threads, watchpoint, ..Inquiry::default() }
 }
 
 /// The code that the origin's machine ran within the window.
@@ -189,7 +191,7 @@ impl<'a> Execution<'a> {
                 .sources
                 .known_line(&location.to_string())
                 .map(|line| Found::observed(line, "saved")),
-            Origin::Call(event) => self
+            Origin::Rpc(event) => self
                 .call_site()
                 .map(|line| Found::inferred(line, with_method(event, "called", "made the call"))),
             Origin::Stage(stage, _) => return self.code_of(stage),
@@ -389,7 +391,7 @@ impl<'a> Execution<'a> {
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script::Script;
+    use crate::script::Script;
 
     use super::*;
 

@@ -27,11 +27,11 @@ pub(crate) struct CodeLocation {
     /// The function's action, as the end of a sentence.
     pub(crate) did: String,
     pub(crate) basis: Basis,
-    pub(crate) call: Option<Call>,
+    pub(crate) call: Option<ExecutedCall>,
 }
 
 /// The execution of a location's function.
-pub(crate) struct Call {
+pub(crate) struct ExecutedCall {
     /// The machine, and the time if it is that of the finding's own event.
     pub(crate) occasion: String,
     /// The first and the last line of the function.
@@ -71,7 +71,7 @@ pub(super) fn is_same_time(one: Duration, other: Duration) -> bool {
     seconds(one) == seconds(other)
 }
 
-impl Call {
+impl ExecutedCall {
     /// The last execution of a line by the thread that ran last. A call that never returns is this one, although only
     /// earlier ones have reached the next line.
     pub(super) fn last(
@@ -80,11 +80,11 @@ impl Call {
         line: Line,
         moment: Option<Duration>,
         events: &Events,
-    ) -> Option<Call> {
+    ) -> Option<ExecutedCall> {
         let thread = stretches.last()?.thread;
         let last =
             stretches.iter().rfind(|stretch| stretch.thread == thread && stretch.lines.contains(&line))?;
-        Call::of(&[last], sources, line, moment, events)
+        ExecutedCall::of(&[last], sources, line, moment, events)
     }
 
     /// The execution at the `moment` of the finding's own event. If the function did not run then, all its executions
@@ -95,7 +95,7 @@ impl Call {
         line: Line,
         moment: Option<Duration>,
         events: &Events,
-    ) -> Option<Call> {
+    ) -> Option<ExecutedCall> {
         let function = sources.function_of(line);
         let mut stretches = stretches.to_vec();
         stretches.retain(|stretch| stretch.lines.iter().any(|other| function.has(*other)));
@@ -116,7 +116,7 @@ impl Call {
             .filter(|node| Endpoint::of(node) != Endpoint::Other)
             .filter(|_| stretches.iter().all(|other| other.node == stretch.node))
             .map_or("a client".to_owned(), machine_name);
-        Some(Call {
+        Some(ExecutedCall {
             occasion: moment.map(|moment| format!("{machine} at {}", seconds(moment))).unwrap_or(machine),
             extent: [function.first.number, function.last],
             lines: function
@@ -131,7 +131,7 @@ impl Call {
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script::Script;
+    use crate::script::Script;
 
     use super::*;
 
@@ -145,7 +145,7 @@ mod tests {
             |ms, line| Stretch { at: Duration::from_millis(ms), lines: vec![line], ..Stretch::default() };
         let stretches = [&stretch(600, call), &stretch(605, check), &stretch(627, call)];
         let moment = Some(Duration::from_millis(627));
-        let found = Call::last(&stretches, &sources, call, moment, &Script::of("servers 1").recorder);
+        let found = ExecutedCall::last(&stretches, &sources, call, moment, &Script::of("servers 1").recorder);
         assert_eq!(found.expect("the line has run").occasion, "a client at 0.627 s");
     }
 
@@ -164,7 +164,7 @@ mod tests {
         };
         let (stretches, script) = ([&stretch(6157, 1), &stretch(6160, 2)], Script::of("servers 3"));
         let call = |ms: Option<u64>| {
-            Call::of(&stretches, &sources, make, ms.map(Duration::from_millis), &script.recorder)
+            ExecutedCall::of(&stretches, &sources, make, ms.map(Duration::from_millis), &script.recorder)
                 .expect("it ran")
         };
         assert_eq!((&*call(Some(6160)).occasion, call(Some(6160)).stop.2), ("server 0 at 6.160 s", 2));

@@ -1,6 +1,6 @@
 //! Finds the locations in the student's code that the facts of a failure point to. Without a fact there is no location.
 //!
-//! A run that passes costs nothing. One that fails is repeated, and each run leaves a `request` for the next:
+//! A run that passes costs nothing. One that fails is repeated, and each run leaves an `inquiry` for the next:
 //!
 //! | run | records | finds |
 //! |---|---|---|
@@ -11,13 +11,13 @@
 //! `recording` works during the run, `sources` reads the code, and `locate` and `stages` join them.
 
 mod handler;
+mod inquiry;
 mod inspect_advice;
 mod interleaving;
 mod locate;
 mod location;
 mod moves;
 mod recording;
-mod request;
 mod sources;
 mod stages;
 mod stops;
@@ -33,23 +33,23 @@ use suite_protocol::interleaving::Interleaving;
 use suite_protocol::{FailureSummary, Sealed};
 use test_cluster::events::{Endpoint, Events, Number, Saved};
 use test_cluster::oracles::rules;
-use test_cluster::out_of_line::Acquire;
-use test_cluster::run::{Failure, Run};
+use test_cluster::run::Failure;
 
 use crate::facts::backtrace;
 use crate::facts::basis::Basis;
-use crate::facts::requests::life::Life;
+use crate::facts::record::RunRecord;
+use crate::facts::requests::life::RequestTrace;
 use crate::facts::stuck::Stuck;
 use crate::findings::{Doubt, Finding, Findings, Kind, Origin, is_hang, left_out, suspected_operations};
 pub use handler::last_handler;
+use inquiry::{Inquiry, Threads, Variables};
 pub(crate) use inspect_advice::InspectAdvice;
 use locate::{Execution, Found, has_timer};
-pub(crate) use location::{Call, CodeLocation};
+pub(crate) use location::{CodeLocation, ExecutedCall};
 pub(crate) use moves::ExecutedCode;
 use recording::Recording;
 pub(crate) use recording::demanded_check;
 pub use recording::{attach, begin, finish};
-use request::{Request, Threads, Variables};
 use stops::{lines_of, stops};
 
 /// More locations would not be read.
@@ -86,7 +86,7 @@ pub(crate) struct Locations {
     /// Why the report has less than it could.
     pub(crate) lack: Option<String>,
     /// The request to the next run, if that may find more.
-    next: Option<Request>,
+    next: Option<Inquiry>,
     /// Whether the run has too many events to keep them all. It is then repeated only for a new symptom.
     is_long: bool,
     /// Why a run that has passed must fail for its variables.
@@ -96,26 +96,20 @@ pub(crate) struct Locations {
 }
 
 impl Locations {
-    pub(crate) fn of(run: &Run, report: &labsim::RunReport<String>, stuck: &Stuck) -> Locations {
+    pub(crate) fn of(record: &RunRecord<'_>, report: &labsim::RunReport<String>, stuck: &Stuck) -> Locations {
         let (mut locations, mut recording) = (Locations::default(), Recording::take());
-        let (progress, variables) = (run.shared.progress.after_end(run), recording.request.variables);
-        let failure = progress.as_ref().and_then(|it| it.failure.as_ref());
+        let (failure, variables) = (record.failure(), recording.request.variables);
         let is_unwritten = failure.is_some_and(|it| it.violation.headline().contains("not yet implemented"));
         let mut stops =
             stops(report, failure, &stuck.suspects(failure), &mut recording.sources, is_unwritten);
         let panicked = failure.and_then(|it| recording.sources.line_at(it.violation.place.as_deref()?));
-        let moves = run
-            .shared
-            .attached
-            .after_end(run)
-            .map_or_else(Vec::new, |attached| attached.narration.moves.clone());
         let needs_variables = variables == Variables::Read || recording.scenario.check.is_some();
         let is_wanted = !is_unwritten && (failure.is_some() || needs_variables);
-        if let Some(events) = run.shared.events.after_end(run).filter(|_| is_wanted) {
+        if let Some(events) = record.events().filter(|_| is_wanted) {
             let is_strict = !stops.is_empty() || failure.map_or(recording.setting != "always", is_of_lock);
             let check = recording.scenario.check.as_deref();
             let findings =
-                Findings::of(&events, failure, stuck, is_strict, check, recording.scenario.is_counterexample);
+                Findings::of(events, failure, stuck, is_strict, check, recording.scenario.is_counterexample);
             let (lead, fault) = (findings.lead.as_ref(), findings.fault.clone());
             let fault = fault.or((variables == Variables::Disturbing).then(|| Doubt::unreadable(DISTURBS)));
             locations.fault = fault.as_ref().map(Doubt::text);
@@ -125,19 +119,19 @@ impl Locations {
             let has_requests = || {
                 !is_strict
                     && failure.is_some_and(|failure| {
-                        is_hang(failure) || !suspected_operations(failure, &events).is_empty()
+                        is_hang(failure) || !suspected_operations(failure, events).is_empty()
                     })
             };
             let needed = match lead {
                 _ if variables == Variables::Unread && (is_offered || has_requests()) => {
-                    Request { variables: Variables::Read, ..Request::default() }
+                    Inquiry { variables: Variables::Read, ..Inquiry::default() }
                 }
-                Some(lead) => Request { variables, ..locate::request(lead, &events) },
+                Some(lead) => Inquiry { variables, ..locate::request(lead, events) },
                 None if panicked.is_some() => {
-                    Request { variables, lines: events.next()..events.next() + 1, ..Request::default() }
+                    Inquiry { variables, lines: events.next()..events.next() + 1, ..Inquiry::default() }
                 }
                 None if failure.is_some_and(is_hang) => {
-                    Request { variables, threads: Threads::All, ..Request::default() }
+                    Inquiry { variables, threads: Threads::All, ..Inquiry::default() }
                 }
                 None => recording.request.clone(),
             };
@@ -147,32 +141,34 @@ impl Locations {
                 _ if !inspect_advice::can_help(failure, is_strict, report.simulated) => None,
                 Some(doubt) => Some(InspectAdvice::ignored(doubt)),
                 None if is_offered => failure.and_then(|failure| {
-                    InspectAdvice::incomplete(left_out(&events), &findings, failure.violation.rule)
+                    InspectAdvice::incomplete(left_out(events), &findings, failure.violation.rule)
                 }),
                 None => is_of_raft.then(InspectAdvice::absent),
             };
             locations.next = Some(needed).filter(|request| *request != recording.request && report.simulated);
             if let Some(lead) = lead.filter(|_| locations.next.is_none()) {
-                locations.locate(lead, &mut recording, &events, run);
+                locations.locate(lead, &mut recording, events, record);
             }
             if let (None, Some(line), Ok(coverage)) = (lead, panicked, coverage::result()) {
                 let last = Vec::from_iter(
                     recording.requested(&coverage).rfind(|action| action.lines.contains(&line)),
                 );
-                let at_panic = |it: Call| Call { stop: (it.stop.0, line.number, it.stop.2), ..it };
+                let at_panic =
+                    |it: ExecutedCall| ExecutedCall { stop: (it.stop.0, line.number, it.stop.2), ..it };
                 let moment = failure.map(|failure| failure.at);
-                stops[0].call = Call::of(&last, &recording.sources, line, moment, &events).map(at_panic);
+                stops[0].call =
+                    ExecutedCall::of(&last, &recording.sources, line, moment, events).map(at_panic);
                 let sources = &recording.sources;
                 for found in last.iter().flat_map(|ran| stops::calls_before_panic(line, &ran.lines, sources))
                 {
-                    let call = Call::of(&last, sources, found.line, moment, &events);
+                    let call = ExecutedCall::of(&last, sources, found.line, moment, events);
                     stops.insert(0, CodeLocation { call, ..CodeLocation::at(sources, found) });
                 }
             }
             (locations.findings, locations.is_long) = (findings, events.get(0).is_none());
         }
         if let Some(coverage) = recording.follows_moves().then(coverage::result).and_then(Result::ok) {
-            locations.executed = moves::executed(&moves, &coverage, &recording.sources);
+            locations.executed = moves::executed(&record.narration.moves, &coverage, &recording.sources);
         }
         locations.is_unwritten = is_unwritten;
         if locations.findings.lead.is_none() {
@@ -183,7 +179,7 @@ impl Locations {
         locations
     }
 
-    fn locate(&mut self, lead: &Finding, recording: &mut Recording, events: &Events, run: &Run) {
+    fn locate(&mut self, lead: &Finding, recording: &mut Recording, events: &Events, record: &RunRecord<'_>) {
         if let Origin::Stack(thread) = &lead.origin {
             let did = if lead.kind == Kind::Decision { &lead.text } else { "waits or loops here" };
             stops::of_stack(thread, did, &mut recording.sources)
@@ -218,7 +214,7 @@ impl Locations {
                         &execution,
                     );
                 }
-                if let Some((overlap, log)) = lead.overlap.as_ref().zip(run.shared.lines.after_end(run)) {
+                if let Some((overlap, log)) = lead.overlap.as_ref().zip(record.lines()) {
                     let lines = log
                         .kept
                         .iter()
@@ -272,7 +268,8 @@ impl Locations {
         // One function may have several mistakes, so the key of a whole function also has the rule.
         let is_exact = lead.kind == Kind::WrongStep && line != sources.function_of(line).first;
         self.key = Some(format!("{} {}", sources.location(line), if is_exact { "" } else { rule }));
-        let execution_of = if matches!(lead.origin, Origin::Call(_)) { Call::last } else { Call::of };
+        let execution_of =
+            if matches!(lead.origin, Origin::Rpc(_)) { ExecutedCall::last } else { ExecutedCall::of };
         let call = execution_of(&execution.stretches, sources, line, moment, execution.events);
         self.add(CodeLocation { call, ..CodeLocation::at(sources, Found { line, did, basis: found.basis }) });
     }
@@ -295,7 +292,7 @@ impl Locations {
     }
 
     /// The way of the request that went wrong.
-    pub(crate) fn life(&self) -> Option<&Life> {
+    pub(crate) fn life(&self) -> Option<&RequestTrace> {
         self.findings.lead.as_ref()?.life.as_ref()
     }
 
@@ -370,8 +367,8 @@ impl Locations {
         summary.places = self.all.iter().map(entry).collect();
         let Some(next) = &self.next else { return };
         summary.repeat_with = Some(Sealed::new(next));
-        let inspects = *next == Request { variables: Variables::Read, ..Request::default() };
-        let without = Request { variables: Variables::Disturbing, ..Request::default() };
+        let inspects = *next == Inquiry { variables: Variables::Read, ..Inquiry::default() };
+        let without = Inquiry { variables: Variables::Disturbing, ..Inquiry::default() };
         summary.fallback = inspects.then(|| Sealed::new(&without));
         summary.is_provisional = inspects && !self.is_long;
     }

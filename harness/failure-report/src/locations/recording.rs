@@ -1,4 +1,4 @@
-//! Records what a [`Request`] asks for, while a failed run is repeated.
+//! Records what a [`Inquiry`] asks for, while a failed run is repeated.
 
 use std::thread::ThreadId;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use test_cluster::order::order;
 use test_cluster::out_of_line::{Acquire, Slot};
 use test_cluster::run::Run;
 
-use super::request::{Request, Threads, Variables};
+use super::inquiry::{Inquiry, Threads, Variables};
 use super::sources::Sources;
 
 /// For measurements: `never` ignores `Inspect`, and `always` fails a run that passes with a wrong step.
@@ -29,7 +29,7 @@ const MOVES_EVENTS_MAX: u64 = 1000;
 static RECORDING: Slot = Slot::new(None);
 
 pub(super) struct Recording {
-    pub(super) request: Request,
+    pub(super) request: Inquiry,
     pub(super) setting: String,
     /// The first lines of the student's own scenario, if this is the run of one.
     pub(super) scenario: Beginning,
@@ -106,9 +106,9 @@ impl Recording {
         let scenario = beginning.unwrap_or_default();
         let is_shown = scenario.is_counterexample || played.is_some_and(|played| played.pauses);
         let is_read = setting == "always" || setting != "never" && is_shown;
-        let first = Request {
+        let first = Inquiry {
             variables: if is_read { Variables::Read } else { Variables::Unread },
-            ..Request::default()
+            ..Inquiry::default()
         };
         let request = order().repetition.as_ref().map_or(first, |request| {
             request.open().expect("an earlier run of this program has sealed the request")

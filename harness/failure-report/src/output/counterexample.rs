@@ -6,7 +6,6 @@ use std::{fs, io};
 use suite_protocol::Sealed;
 use suite_protocol::counterexample::{self, Chronicle, Counterexample};
 use test_cluster::order::order;
-use test_cluster::out_of_line::Acquire;
 use test_cluster::run::Run;
 use test_cluster::style::Style;
 
@@ -14,11 +13,6 @@ use super::moves::INDENT;
 
 /// The ending of the file that keeps the result of a search for later runs of its failure.
 const KEPT_SEARCH: &str = "search";
-
-/// The moves of the run.
-pub(super) fn chronicle(run: &Run) -> Chronicle {
-    run.shared.attached.after_end(run).map(|attached| attached.chronicle.clone()).unwrap_or_default()
-}
 
 /// The result of the search for the failure with this headline and this event `log`.
 ///
@@ -36,17 +30,16 @@ pub(super) fn kept(run: &Run, log: &Path, headline: &str) -> io::Result<Option<C
 }
 
 /// The part of a full report with the counterexample of its failure, or with the run's own moves.
-pub(super) fn part(run: &Run, counterexample: Option<&Counterexample>, style: Style) -> String {
-    let own = || headed(chronicle(run).told);
+pub(super) fn part(own: &Chronicle, counterexample: Option<&Counterexample>, style: Style) -> String {
+    let own = || headed(own.told.clone());
     let lines = counterexample.map_or_else(own, |found| found.text.lines().map(str::to_owned).collect());
     let part = String::from_iter(lines.iter().map(|line| style.wrap(line, INDENT) + "\n"));
     if part.is_empty() { part } else { format!("\n{part}") }
 }
 
 /// The run's own moves for a first screen, if it is the run of a counterexample.
-pub(super) fn own_moves(run: &Run) -> Vec<String> {
-    let Chronicle { told, brief, .. } = chronicle(run);
-    headed(brief.unwrap_or(told))
+pub(super) fn own_moves(Chronicle { told, brief, .. }: &Chronicle) -> Vec<String> {
+    headed(brief.as_ref().unwrap_or(told).clone())
 }
 
 fn headed(moves: Vec<String>) -> Vec<String> {

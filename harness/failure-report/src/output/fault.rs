@@ -3,10 +3,10 @@
 use suite_protocol::counterexample::{Fault, Ingredients, Nature, Symptom, WrongStep};
 use test_cluster::events::{Circumstances, EventKind, Events};
 use test_cluster::oracles::rules;
-use test_cluster::out_of_line::Acquire;
 use test_cluster::rule::{Rule, Violation};
-use test_cluster::run::{Failure, Run};
+use test_cluster::run::Failure;
 
+use crate::facts::record::RunRecord;
 use crate::findings::Kind;
 use crate::locations::Locations;
 
@@ -20,9 +20,8 @@ const OF_THREADS: [&Rule; 5] = [
 ];
 
 /// Returns `None` for a run that was ended from outside.
-pub(super) fn of(run: &Run, violation: &Violation, locations: &Locations) -> Option<Fault> {
-    let (events, progress) = (run.shared.events.after_end(run)?, run.shared.progress.after_end(run)?);
-    let failure = progress.failure.as_ref();
+pub(super) fn of(record: &RunRecord<'_>, violation: &Violation, locations: &Locations) -> Option<Fault> {
+    let (events, failure) = (record.events()?, record.failure());
     // The record of a deadlock names no rule, but the run's failure does.
     let rule = violation.rule.or(failure.and_then(|failure| failure.violation.rule));
     let fault = Fault {
@@ -34,8 +33,8 @@ pub(super) fn of(run: &Run, violation: &Violation, locations: &Locations) -> Opt
         let is_unjudged = locations.is_unwritten || rule == Some(&rules::NO_SHARED_STATE);
         return Some(Fault {
             nature: if is_unjudged { Nature::Unjudged } else { Nature::Wrong },
-            symptom: symptom(&events, failure?, rule, violation),
-            had: ingredients_of_service(&events, rule),
+            symptom: symptom(events, failure?, rule, violation),
+            had: ingredients_of_service(events, rule),
             ..fault
         });
     }
@@ -56,12 +55,12 @@ pub(super) fn of(run: &Run, violation: &Violation, locations: &Locations) -> Opt
         Some(_) => Nature::Stall,
         None => Nature::Unjudged,
     };
-    let stalls = run.shared.attached.after_end(run)?.has_stalls;
+    let stalls = record.has_stalls;
     let promises = violation.rule == Some(&rules::PERSIST_BEFORE_ANSWER);
     Some(Fault {
         wrong_step,
         nature,
-        had: Ingredients { stalls, promises, ..ingredients_of_raft(&events) },
+        had: Ingredients { stalls, promises, ..ingredients_of_raft(events) },
         ..fault
     })
 }

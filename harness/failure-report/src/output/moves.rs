@@ -3,10 +3,9 @@
 use suite_protocol::narration::NarratedMove;
 use suite_protocol::play::Beginning;
 use test_cluster::events::Events;
-use test_cluster::out_of_line::Acquire;
-use test_cluster::run::Run;
 
 use crate::facts::readings;
+use crate::facts::record::RunRecord;
 use crate::facts::requests::{Requests, effects};
 use crate::findings::{Finding, Kind};
 
@@ -14,18 +13,18 @@ use crate::findings::{Finding, Kind};
 pub(super) const INDENT: usize = 9;
 
 /// Completes the moves that the player has attached to the run. `lead` is the best finding of its failure.
-pub(super) fn narrate(run: &Run, lead: Option<&Finding>) -> Option<()> {
+pub(super) fn narrate(record: &mut RunRecord<'_>, lead: Option<&Finding>) -> Option<()> {
     let order = test_cluster::order::order().scenario.as_ref()?;
     let is_counterexample =
         Beginning::of(&order.file, &order.text).is_ok_and(|beginning| beginning.is_counterexample);
     // Nobody reads the moves of the search's other runs.
     (is_counterexample || !order.pauses || order.notes.is_some()).then_some(())?;
-    let events = run.shared.events.after_end(run).filter(|events| events.before().cast.is_some())?;
-    let mut attached = run.shared.attached.after_end(run)?;
-    complete(&mut attached.narration.moves, &events, lead);
-    let moves = &attached.narration.moves;
-    let (told, brief) = (lines(moves, &|_| true), lines(moves, &|made| made.is_decisive));
-    (attached.chronicle.told, attached.chronicle.brief) = (told, Some(brief));
+    let events = record.events().filter(|events| events.before().cast.is_some())?;
+    let mut moves = record.narration.moves.clone();
+    complete(&mut moves, events, lead);
+    record.chronicle.told = lines(&moves, &|_| true);
+    record.chronicle.brief = Some(lines(&moves, &|made| made.is_decisive));
+    record.narration.moves = moves;
     Some(())
 }
 
@@ -79,9 +78,9 @@ fn joined(effects: &[&str]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use crate::script::{self, Script};
     use suite_protocol::narration::{Bilingual, GroupAnswer, Reading};
     use test_cluster::events::EventKind;
-    use test_cluster::events::script::{self, Script};
 
     use super::*;
     use crate::findings::lead_in;

@@ -15,28 +15,52 @@ use super::eventlog::{self, replay_command};
 use super::report::forms::afterwards;
 use super::report::{self, Report};
 use super::{counterexample, fault, moves};
-use crate::facts::ending::{is_from_outside, record};
-use crate::facts::stuck;
+use crate::facts::ending::{is_from_outside, violation};
+use crate::facts::record::RunRecord;
+use crate::facts::stuck::{self, Stuck};
 use crate::locations::Locations;
 
 /// Completes the result of a run, outside of the run. Returns the data about its failure, or its evidence.
 pub fn complete(
     run: &Run,
-    made: Option<Box<Report>>,
+    mut made: Option<Box<Report>>,
     style: Style,
     length: Length,
     report: &mut labsim::RunReport<String>,
 ) -> Outcome {
+    let is_ended = is_from_outside(report);
     // Read the cause of a run that was ended from outside now, because the report will replace it.
-    let ended = is_from_outside(report);
-    let cause = ended.then(|| record(run, report)).flatten();
+    let cause = is_ended.then(|| violation(&RunRecord::of(run), report)).flatten();
     // Such a run may have left the harness's locks held.
-    if !ended {
+    if !is_ended {
         stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
     }
-    let Output { locations, log, excerpt, next } = write_output(run, made, style, length, report);
-    let chronicle = counterexample::chronicle(run);
-    let Some(violation) = cause.or_else(|| record(run, report)) else {
+    let files = judge(run, &mut made, style, report);
+    let stuck = stuck_threads(run, &mut made, style, report);
+
+    let mut record = RunRecord::of(run);
+    let locations = Locations::of(&record, report, &stuck);
+    if let Some(violation) = locations.violation.filter(|_| report.result.is_ok()) {
+        report.result = Err(labsim::RunFailure::Reported(format!("{violation}\n")));
+    }
+    moves::narrate(&mut record, locations.findings.lead.as_ref());
+    if let Some((made, failure)) = made.as_mut().zip(record.failure_mut()) {
+        made.add_blocker(failure, &locations.findings, style);
+    }
+
+    // From here on, the record is only read.
+    let log = eventlog::attachment(&record, report, &stuck.all(), &locations);
+    let shown = write_output(
+        &record,
+        Facts { made, files, stuck: &stuck, locations: &locations },
+        style,
+        length,
+        report,
+    );
+    let (excerpt, next) = shown.unzip();
+    let chronicle = record.chronicle.clone();
+    let Some(violation) = cause.or_else(|| violation(&record, report)) else {
+        drop(record);
         let evidence = if report.result.is_ok() && order().is_reviewed { run.evidence() } else { Vec::new() };
         return Outcome { chronicle, evidence, ..Outcome::default() };
     };
@@ -47,12 +71,12 @@ pub fn complete(
         symptom: violation.key(),
         headline: violation.headline().to_owned(),
         excerpt,
-        next,
+        next: next.flatten(),
         // Only the tests of a harness ask for the full length, and they fail on purpose.
         bookmark: if length == Length::Short { eventlog::bookmark(run) } else { None },
         // A `todo!()` may belong to a later step than the student's, so it must not displace a mistake.
         has_cause: locations.names_cause() && !locations.is_unwritten && !locations.all.is_empty(),
-        fault: fault::of(run, &violation, &locations),
+        fault: fault::of(&record, &violation, &locations),
         ..FailureSummary::default()
     };
     locations.complete(&mut summary);
@@ -60,26 +84,13 @@ pub fn complete(
     Outcome { violation, log, summary, chronicle, ..Outcome::default() }
 }
 
-/// The results of [`write_output`], besides the report itself.
-struct Output {
-    locations: Locations,
-    /// The event log, if it is to be attached to the record.
-    log: Option<String>,
-    /// The report without a command: its first screen if the full one is in a file.
-    excerpt: Option<String>,
-    /// The command that the user should try next, unless it is the one that repeats the run.
-    next: Option<String>,
-}
-
-/// Makes the output for the user: calls the checks that follow a run, writes the event log, and completes the report.
-fn write_output(
+/// The threads that hang. If they are in a deadlock, that becomes the run's failure, with a new report.
+fn stuck_threads(
     run: &Run,
-    mut made: Option<Box<Report>>,
+    made: &mut Option<Box<Report>>,
     style: Style,
-    length: Length,
     report: &mut labsim::RunReport<String>,
-) -> Output {
-    let files = judge(run, &mut made, style, report);
+) -> Stuck {
     let overdue = run.shared.lives.after_end(run).map_or_else(Vec::new, |lives| lives.overdue.clone());
     let deadlock = if let Err(labsim::RunFailure::Stuck(at_lock, others)) = &report.result {
         let keeps = |thread: &&ThreadDump| at_lock.iter().any(|waits| waits.waits_for(thread));
@@ -91,16 +102,33 @@ fn write_output(
     };
     let stuck = stuck::stuck(report, &overdue);
     if deadlock {
-        made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
+        *made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
-    let locations = Locations::of(run, report, &stuck);
-    if let Some(violation) = locations.violation.filter(|_| report.result.is_ok()) {
-        report.result = Err(labsim::RunFailure::Reported(format!("{violation}\n")));
-    }
-    moves::narrate(run, locations.findings.lead.as_ref());
-    let log = eventlog::attachment(run, report, &stuck.all(), &locations);
+    stuck
+}
+
+/// What has been found out about a run.
+struct Facts<'a> {
+    /// The part of its report that was made during the run, or by its checks.
+    made: Option<Box<Report>>,
+    /// A line for each file that those checks have written.
+    files: String,
+    stuck: &'a Stuck,
+    locations: &'a Locations,
+}
+
+/// Writes the event log, and completes the report of a failure. Returns that report without a command, or its first
+/// screen if the full one is in a file. Also returns the next command, unless that is the one that repeats the run.
+fn write_output(
+    record: &RunRecord<'_>,
+    Facts { made, files, stuck, locations }: Facts<'_>,
+    style: Style,
+    length: Length,
+    report: &mut labsim::RunReport<String>,
+) -> Option<(String, Option<String>)> {
+    let run = record.run;
     let (mut page_line, mut counterexample) = (String::new(), order().counterexample.clone());
-    let mut written = match eventlog::write(run, report, &stuck.all(), &locations) {
+    let mut written = match eventlog::write(record, report, &stuck.all(), locations) {
         Some(Ok(eventlog::Written { page: None, .. })) => files,
         Some(Ok(eventlog::Written { page: Some(page), log, counterexample: kept })) => {
             page_line = match &kept {
@@ -121,28 +149,30 @@ fn write_output(
         Ok(_) => {
             // Use labsim's function: a thread of the run may have been stopped for good while it was printing.
             labsim::eprint(if eventlog::is_played() { "" } else { &written });
-            return Output { locations, log, excerpt: None, next: None };
+            return None;
         }
         Err(labsim::RunFailure::Reported(text)) if !is_ended => {
             made.map_or_else(|| Report::of_text(std::mem::take(text)), |boxed| *boxed)
         }
         Err(_) => {
-            match (made.map(|boxed| *boxed).or_else(|| report::of_ended(run, report, style)), &report.result)
-            {
+            match (
+                made.map(|boxed| *boxed).or_else(|| report::of_ended(record, report, style)),
+                &report.result,
+            ) {
                 (Some(failure_report), _) => failure_report,
                 (None, Err(ended)) if !written.is_empty() => {
                     Report::of_text(format!("{}\n", ended.to_string().trim_end()))
                 }
                 // `labsim` reports everything that is known.
-                _ => return Output { locations, log, excerpt: None, next: None },
+                _ => return None,
             }
         }
     };
-    let forms = afterwards(failure_report, run, &stuck, &locations, counterexample.as_ref(), style);
+    let forms = afterwards(failure_report, record, stuck, locations, counterexample.as_ref(), style);
     report.stuck.clear();
     // The end of the output names the next command itself.
     let mut excerpt = forms.full.clone() + &style.paint(&written);
-    let mut next = replay_command(run, &locations);
+    let mut next = replay_command(run, locations);
     if let Some(command) = &next {
         written += &format!("the lines that ran: {command}\n");
     }
@@ -163,7 +193,7 @@ fn write_output(
         }
     }
     report.result = Err(labsim::RunFailure::Reported(failure_report));
-    Output { locations, log, excerpt: Some(excerpt), next }
+    Some((excerpt, next))
 }
 
 fn paragraph(text: &str) -> String {

@@ -291,7 +291,7 @@ fn last_received(events: &Events, server: usize, event: Number) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use test_runner::events::script;
+    use crate::script;
 
     use super::*;
 

@@ -6,7 +6,7 @@ use test_runner::events::ServerSet;
 use test_runner::{Demand, Limit, Violation};
 
 use super::Scene;
-use super::history::History;
+use super::history::EventsSoFar;
 use super::language::{Author, Fact, Line};
 use super::pattern::{Names, Pattern};
 use super::premises::{self, Premise};
@@ -155,8 +155,8 @@ impl Scene<'_> {
         Violation { text, place, rule: line.rule, ..Violation::default() }
     }
 
-    fn history<T>(&self, read: impl FnOnce(History<'_>) -> T) -> T {
-        self.cfg.events(|events| read(History::of(events)))
+    fn history<T>(&self, read: impl FnOnce(EventsSoFar<'_>) -> T) -> T {
+        self.cfg.events(|events| read(EventsSoFar::of(events)))
     }
 
     /// Whether a demand lapses if an unplanned election makes it impossible. In a student's own scenario, the moves

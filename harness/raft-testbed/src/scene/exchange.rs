@@ -12,7 +12,7 @@ use super::pause::Pause;
 const MESSAGES_MAX: usize = 40;
 
 /// How much of an exchange has happened.
-pub(super) enum Progress {
+pub(super) enum Exchanged {
     Nothing,
     /// Some messages were delivered, but not the last one.
     Part,
@@ -45,7 +45,7 @@ fn is_of_election(kind: Kind) -> bool {
 
 impl Scene<'_> {
     /// Delivers messages until `last` selects one.
-    pub(super) fn exchange(&self, pause: &Pause, last: &Pattern) -> Result<Progress, String> {
+    pub(super) fn exchange(&self, pause: &Pause, last: &Pattern) -> Result<Exchanged, String> {
         let conversation = self.conversation(last)?;
         let mut has_delivered = false;
         for _ in 0..MESSAGES_MAX {
@@ -55,11 +55,11 @@ impl Scene<'_> {
             self.cfg.network().release(message.id);
             has_delivered = true;
             if last.matches(&message, &self.names) {
-                return Ok(Progress::Whole);
+                return Ok(Exchanged::Whole);
             }
             pause.settle();
         }
-        Ok(if has_delivered { Progress::Part } else { Progress::Nothing })
+        Ok(if has_delivered { Exchanged::Part } else { Exchanged::Nothing })
     }
 
     fn conversation(&self, last: &Pattern) -> Result<Conversation, String> {

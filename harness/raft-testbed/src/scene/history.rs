@@ -1,4 +1,4 @@
-//! [`History`]: what the events of a run show about terms, votes and commits.
+//! [`EventsSoFar`]: what the events of a run show about terms, votes and commits.
 //!
 //! The events are messages, applied entries, and the answers of `start` and `state`. A solution's own variables are not
 //! among them.
@@ -8,64 +8,17 @@ use std::time::Duration;
 use labnode::State;
 use labrpc::{MessageId, Step};
 use test_runner::events::{
-    self, AppendEntries, Content, Event, EventKind, Events, MessageStep, Number, Party, ServerSet,
+    self, AppendEntries, Content, Event, EventKind, Events, Number, ServerMessage, ServerSet,
 };
 
 use super::pattern::Command;
 
 /// The events of a run up to some moment.
 #[derive(Clone, Copy)]
-pub(super) struct History<'a> {
+pub(super) struct EventsSoFar<'a> {
     events: &'a Events,
     /// The number of the first event that does not belong to it.
     end: Number,
-}
-
-/// One step of a message between two servers.
-#[derive(Clone, Copy)]
-pub(super) struct Hop<'a> {
-    pub(super) from: usize,
-    pub(super) to: usize,
-    pub(super) step: Step,
-    pub(super) content: &'a Content,
-    /// For a reply, its request.
-    pub(super) request: Option<&'a Content>,
-    pub(super) message: &'a MessageStep,
-    pub(super) event: &'a Event,
-}
-
-impl<'a> Hop<'a> {
-    pub(super) fn of(event: &'a Event) -> Option<Hop<'a>> {
-        let EventKind::Message(message) = &event.what else { return None };
-        let (Party::Server(from), Party::Server(to)) = (message.from, message.to) else { return None };
-        let request = message.answers.as_ref().map(|answered| &*answered.request);
-        let (step, content) = (message.step, &*message.content);
-        Some(Hop { from: from.server, to: to.server, step, content, request, message, event })
-    }
-
-    /// The leader's request, if this is a reply that accepts its entries or its snapshot.
-    pub(super) fn accepted(&self) -> Option<&'a Content> {
-        self.request.filter(|request| match self.content {
-            Content::AppendEntriesReply(reply) => reply.success,
-            Content::InstallSnapshotReply { term, .. } => Some(*term) <= request.term(),
-            _ => false,
-        })
-    }
-
-    /// The term of the election, if this is a reply that grants a vote.
-    fn granted(&self) -> Option<u64> {
-        let is_granted = matches!(self.content, Content::RequestVoteReply(reply) if reply.granted);
-        self.request.filter(|_| is_granted)?.term()
-    }
-
-    fn asks_for_vote_in(&self, term: u64) -> bool {
-        matches!(self.content, Content::RequestVote(request) if request.term == term)
-    }
-}
-
-/// The sender's term, if only a leader sends this message.
-pub(super) fn term_led(content: &Content) -> Option<u64> {
-    content.term().filter(|_| matches!(content, Content::AppendEntries(_) | Content::InstallSnapshot(_)))
 }
 
 /// The index up to which a request lets its receiver commit, if only a leader sends it.
@@ -77,10 +30,10 @@ pub(super) fn committed_by(request: &Content) -> Option<u64> {
     }
 }
 
-impl<'a> History<'a> {
+impl<'a> EventsSoFar<'a> {
     /// All events so far.
-    pub(super) fn of(events: &'a Events) -> History<'a> {
-        History { events, end: events.next() }
+    pub(super) fn of(events: &'a Events) -> EventsSoFar<'a> {
+        EventsSoFar { events, end: events.next() }
     }
 
     /// Whether the run has kept its first events. Otherwise a missing event proves nothing.
@@ -89,22 +42,23 @@ impl<'a> History<'a> {
     }
 
     /// The step in which a message was sent.
-    pub(super) fn departure(self, id: MessageId) -> Option<Hop<'a>> {
+    pub(super) fn departure(self, id: MessageId) -> Option<ServerMessage<'a>> {
         self.hops(Step::Sent).rfind(|hop| hop.message.id == id)
     }
 
     /// The events that the sender of a message can have known when it made the message. For a reply, these end where
     /// its request arrived.
-    pub(super) fn before_message(self, id: MessageId) -> History<'a> {
+    pub(super) fn before_message(self, id: MessageId) -> EventsSoFar<'a> {
         let Some(sent) = self.departure(id) else { return self };
         let earlier = self.before(sent.event);
-        let is_its_request = |hop: &Hop<'_>| hop.message.call == sent.message.call && !hop.message.is_reply;
+        let is_its_request =
+            |hop: &ServerMessage<'_>| hop.message.call == sent.message.call && !hop.message.is_reply;
         earlier.hops(Step::Delivered).rfind(is_its_request).map_or(earlier, |hop| self.before(hop.event))
     }
 
     /// The events before a candidate first asked for votes in a term, in its present life. It may repeat that request
     /// at any later time.
-    pub(super) fn before_candidacy(self, candidate: usize, term: u64) -> History<'a> {
+    pub(super) fn before_candidacy(self, candidate: usize, term: u64) -> EventsSoFar<'a> {
         let started = self.start_of(candidate);
         let mut requests = self.sent_by(candidate).filter(|hop| hop.asks_for_vote_in(term));
         requests.find(|hop| hop.event.number > started).map_or(self, |first| self.before(first.event))
@@ -150,24 +104,24 @@ impl<'a> History<'a> {
         })
     }
 
-    pub(super) fn before(self, event: &Event) -> History<'a> {
-        History { end: event.number, ..self }
+    pub(super) fn before(self, event: &Event) -> EventsSoFar<'a> {
+        EventsSoFar { end: event.number, ..self }
     }
 
     pub(super) fn events(self) -> impl DoubleEndedIterator<Item = &'a Event> {
         self.events.kept().filter(move |event| event.number < self.end)
     }
 
-    pub(super) fn hops(self, step: Step) -> impl DoubleEndedIterator<Item = Hop<'a>> {
-        self.events().filter_map(Hop::of).filter(move |hop| hop.step == step)
+    pub(super) fn hops(self, step: Step) -> impl DoubleEndedIterator<Item = ServerMessage<'a>> {
+        self.events().filter_map(ServerMessage::of).filter(move |hop| hop.step == step)
     }
 
     /// The messages that a server has sent, whether or not they arrived.
-    pub(super) fn sent_by(self, server: usize) -> impl DoubleEndedIterator<Item = Hop<'a>> {
+    pub(super) fn sent_by(self, server: usize) -> impl DoubleEndedIterator<Item = ServerMessage<'a>> {
         self.hops(Step::Sent).filter(move |hop| hop.from == server)
     }
 
-    pub(super) fn delivered_to(self, server: usize) -> impl DoubleEndedIterator<Item = Hop<'a>> {
+    pub(super) fn delivered_to(self, server: usize) -> impl DoubleEndedIterator<Item = ServerMessage<'a>> {
         self.hops(Step::Delivered).filter(move |hop| hop.to == server)
     }
 
@@ -189,8 +143,9 @@ impl<'a> History<'a> {
         self.events().filter_map(move |event| match event.what {
             EventKind::State { life, term, .. } if life.server == server => Some((term, event)),
             _ => {
-                let hop = Hop::of(event).filter(|hop| hop.from == server && hop.step == Step::Sent)?;
-                Some((hop.content.term().max(hop.request.and_then(term_led))?, event))
+                let hop =
+                    ServerMessage::of(event).filter(|hop| hop.from == server && hop.step == Step::Sent)?;
+                Some((hop.content.term().max(hop.request.and_then(Content::term_led))?, event))
             }
         })
     }
@@ -220,14 +175,19 @@ impl<'a> History<'a> {
     fn leaders(self) -> impl Iterator<Item = (u64, usize)> {
         self.events().filter_map(|event| match event.what {
             EventKind::State { life, term, is_leader: true, .. } => Some((term, life.server)),
-            _ => Hop::of(event).and_then(|hop| Some((term_led(hop.content)?, hop.from))),
+            _ => ServerMessage::of(event).and_then(|hop| Some((hop.content.term_led()?, hop.from))),
         })
     }
 
     /// The last reply of a server, in `term` itself, to the leader of that term, and the time since.
-    pub(super) fn last_reply_to_leader(self, server: usize, term: u64) -> Option<(Hop<'a>, Duration)> {
-        let is_to_leader =
-            |hop: &Hop<'_>| hop.request.and_then(term_led) == Some(term) && hop.content.term() == Some(term);
+    pub(super) fn last_reply_to_leader(
+        self,
+        server: usize,
+        term: u64,
+    ) -> Option<(ServerMessage<'a>, Duration)> {
+        let is_to_leader = |hop: &ServerMessage<'_>| {
+            hop.request.and_then(Content::term_led) == Some(term) && hop.content.term() == Some(term)
+        };
         let now = self.events.get(self.end).or(self.events().next_back())?.at;
         let reply = self.sent_by(server).rfind(is_to_leader)?;
         Some((reply, now.saturating_sub(reply.event.at)))
@@ -235,7 +195,7 @@ impl<'a> History<'a> {
 
     /// The first message by which a server votes in a term for another server than `candidate`. A RequestVote is a
     /// vote for its sender.
-    pub(super) fn other_vote(self, voter: usize, term: u64, candidate: usize) -> Option<Hop<'a>> {
+    pub(super) fn other_vote(self, voter: usize, term: u64, candidate: usize) -> Option<ServerMessage<'a>> {
         self.sent_by(voter).find(|hop| match hop.asks_for_vote_in(term) {
             true => voter != candidate,
             false => hop.granted() == Some(term) && hop.to != candidate,
@@ -243,8 +203,8 @@ impl<'a> History<'a> {
     }
 
     /// The votes of other servers in a term that have reached a candidate.
-    pub(super) fn votes_for(self, candidate: usize, term: u64) -> Vec<Hop<'a>> {
-        let is_vote = |hop: &Hop<'_>| hop.granted() == Some(term) && hop.from != candidate;
+    pub(super) fn votes_for(self, candidate: usize, term: u64) -> Vec<ServerMessage<'a>> {
+        let is_vote = |hop: &ServerMessage<'_>| hop.granted() == Some(term) && hop.from != candidate;
         self.delivered_to(candidate).filter(is_vote).collect()
     }
 
@@ -256,8 +216,12 @@ impl<'a> History<'a> {
     }
 
     /// The replies that have reached a server and accept an AppendEntries up to `index` or beyond, with their requests.
-    pub(super) fn acknowledgements(self, leader: usize, index: u64) -> Vec<(Hop<'a>, &'a AppendEntries)> {
-        let acknowledgement = |hop: Hop<'a>| match hop.accepted()? {
+    pub(super) fn acknowledgements(
+        self,
+        leader: usize,
+        index: u64,
+    ) -> Vec<(ServerMessage<'a>, &'a AppendEntries)> {
+        let acknowledgement = |hop: ServerMessage<'a>| match hop.accepted()? {
             Content::AppendEntries(append) if append.last_index() >= index => Some((hop, append)),
             _ => None,
         };
@@ -282,10 +246,11 @@ impl<'a> History<'a> {
 
     /// The first message that commits `index` and has reached a server, from a leader that it did not know to be
     /// deposed, unless the server has rejected it. A server may apply the entry before its reply leaves.
-    pub(super) fn news_of_commit(self, server: usize, index: u64) -> Option<Hop<'a>> {
+    pub(super) fn news_of_commit(self, server: usize, index: u64) -> Option<ServerMessage<'a>> {
         self.delivered_to(server).find(|request| {
-            let rejects =
-                |reply: Hop<'_>| reply.message.call == request.message.call && reply.accepted().is_none();
+            let rejects = |reply: ServerMessage<'_>| {
+                reply.message.call == request.message.call && reply.accepted().is_none()
+            };
             committed_by(request.content) >= Some(index)
                 && Some(self.before(request.event).term_known_by(server)) <= request.content.term()
                 && !self.sent_by(server).any(rejects)

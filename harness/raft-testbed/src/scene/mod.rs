@@ -40,7 +40,7 @@ use crate::limits::{REACTION, RESPONSE};
 use crate::testbed::Testbed;
 use chronicle::Chronicler;
 pub(crate) use chronicle::standing;
-use exchange::Progress;
+use exchange::Exchanged;
 use goals::Watcher;
 use language::{Author, Line, Scenario, Statement};
 use pattern::{Command, Names, Pattern};
@@ -268,10 +268,10 @@ impl<'a> Scene<'a> {
             Statement::Exchange(last) => match self
                 .exchange(self.pause.as_ref().ok_or("there is no pause")?, last)?
             {
-                Progress::Whole => {}
+                Exchanged::Whole => {}
                 _ if !line.is_optional => return Err("the two servers exchange no such message".to_owned()),
-                Progress::Part => {}
-                Progress::Nothing => self.skip(),
+                Exchanged::Part => {}
+                Exchanged::Nothing => self.skip(),
             },
             Statement::Start { leader, .. } if line.is_optional && !self.leads(self.server(leader)?) => {
                 self.skip()

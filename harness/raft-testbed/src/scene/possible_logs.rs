@@ -4,9 +4,10 @@ use std::fmt;
 
 use labrpc::{CallId, Step};
 use litemap::LiteMap;
+use test_runner::events::ServerMessage;
 use test_runner::events::{Content, Event, EventKind};
 
-use super::history::{History, Hop, term_led};
+use super::history::EventsSoFar;
 
 /// The last entry of a log. The greater of two is more up-to-date (section 5.4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,11 +32,11 @@ impl fmt::Display for LogEnd {
 /// The entries with which the log of `server` can end when it stands for `term`: in its present life, and before it
 /// hears from a leader of that term or a later one. The list is empty if the server has applied entries that no
 /// readable message has brought.
-pub(super) fn possible_ends(history: History<'_>, server: usize, term: u64) -> Vec<LogEnd> {
+pub(super) fn possible_ends(history: EventsSoFar<'_>, server: usize, term: u64) -> Vec<LogEnd> {
     let started = history.start_of(server);
     let is_too_late = |event: &&Event| {
-        let arrival = Hop::of(event).filter(|hop| hop.to == server && hop.step == Step::Delivered);
-        event.number > started && arrival.is_some_and(|hop| term_led(hop.content) >= Some(term))
+        let arrival = ServerMessage::of(event).filter(|hop| hop.to == server && hop.step == Step::Delivered);
+        event.number > started && arrival.is_some_and(|hop| hop.content.term_led() >= Some(term))
     };
     let mut log = Log::default();
     log.store(LogEnd::new(0, 0));
@@ -46,13 +47,13 @@ pub(super) fn possible_ends(history: History<'_>, server: usize, term: u64) -> V
 }
 
 /// The event that shows that a server has an entry: its first reply that acknowledges it, or the answer of `start`.
-pub(super) fn source_of<'a>(history: History<'a>, server: usize, entry: LogEnd) -> Option<&'a Event> {
+pub(super) fn source_of<'a>(history: EventsSoFar<'a>, server: usize, entry: LogEnd) -> Option<&'a Event> {
     history.events().find(|event| match event.what {
         EventKind::Accept { life, index, term, .. } => {
             life.server == server && LogEnd::new(index, term) == entry
         }
         _ => {
-            let reply = Hop::of(event).filter(|hop| hop.from == server && hop.step == Step::Sent);
+            let reply = ServerMessage::of(event).filter(|hop| hop.from == server && hop.step == Step::Sent);
             reply
                 .and_then(|reply| reply.accepted())
                 .is_some_and(|request| entries_of(request).contains(&entry))
@@ -86,7 +87,7 @@ impl Log {
             }
             // A leader may save its own entries later than it sends them.
             EventKind::Start { life, .. } if life.server == server => self.certain = self.promised,
-            _ => match Hop::of(event) {
+            _ => match ServerMessage::of(event) {
                 Some(hop) if hop.to == server && hop.step == Step::Delivered => {
                     self.unanswered
                         .extend(entries_of(hop.content).pop().map(|last| (hop.message.call, last)));
@@ -97,7 +98,7 @@ impl Log {
         }
     }
 
-    fn sends(&mut self, hop: &Hop<'_>) {
+    fn sends(&mut self, hop: &ServerMessage<'_>) {
         self.unanswered.retain(|(call, _)| *call != hop.message.call);
         for entry in hop.accepted().map(entries_of).unwrap_or_default() {
             self.store(entry);

@@ -2,14 +2,15 @@
 //!
 //! A scenario means to create that state, such as a candidate that lacks an entry. But its servers run on between its
 //! lines, and one message that the author did not expect can make the forbidden behaviour right. So each premise is
-//! checked against the run's [`History`], and no scenario has to state it.
+//! checked against the run's [`EventsSoFar`], and no scenario has to state it.
 
 use std::time::Duration;
 
+use test_runner::events::ServerMessage;
 use test_runner::events::{Event, ServerSet};
 use test_runner::{Rule, rules};
 
-use super::history::{History, Hop};
+use super::history::EventsSoFar;
 use super::message::Message;
 use super::possible_logs::{LogEnd, possible_ends};
 use super::witness::{Forbidden, Meaning, Observation};
@@ -28,22 +29,22 @@ pub(super) enum Premise<'a> {
     /// No leader has appended this entry.
     NoSuchEntry(LogEnd),
     /// The server has voted for another one by this message.
-    Voted(Hop<'a>),
+    Voted(ServerMessage<'a>),
     /// The server has shown a term that is too high for its action.
     KnewTerm(&'a Event),
     /// This message with a term that is too high for the action has reached the server.
-    WasTold(Hop<'a>),
+    WasTold(ServerMessage<'a>),
     /// The server has just sent this reply to its leader.
-    HadLeader(Hop<'a>),
+    HadLeader(ServerMessage<'a>),
     /// Only these votes have reached the server.
-    Votes(Vec<Hop<'a>>),
+    Votes(Vec<ServerMessage<'a>>),
 }
 
 /// A premise, or what the history lacks of it.
 type Found<'a> = Result<Premise<'a>, String>;
 
 /// Returns an error if `observation` does not break `rule` in this history.
-pub(super) fn check<'a>(history: History<'a>, observation: &Observation, rule: &Rule) -> Found<'a> {
+pub(super) fn check<'a>(history: EventsSoFar<'a>, observation: &Observation, rule: &Rule) -> Found<'a> {
     match *observation {
         _ if !rules::is_of_safety(rule) => Ok(Premise::None),
         Observation::Sent(ref forbidden) => {
@@ -65,7 +66,7 @@ pub(super) fn check<'a>(history: History<'a>, observation: &Observation, rule: &
     }
 }
 
-fn check_message<'a>(history: History<'a>, forbidden: &Forbidden, rule: &Rule) -> Found<'a> {
+fn check_message<'a>(history: EventsSoFar<'a>, forbidden: &Forbidden, rule: &Rule) -> Found<'a> {
     let Message { from, to, asked_in: term, last: (index, last_term), .. } = forbidden.message;
     let named = LogEnd::new(index, last_term);
     match forbidden.meaning {
@@ -90,7 +91,7 @@ fn check_message<'a>(history: History<'a>, forbidden: &Forbidden, rule: &Rule) -
 
 /// The voter's log is more up-to-date than the one that the candidate has `named`, or than any that it can have.
 fn candidate_is_behind(
-    history: History<'_>,
+    history: EventsSoFar<'_>,
     voter: usize,
     candidate: usize,
     term: u64,
@@ -108,13 +109,13 @@ fn candidate_is_behind(
     Ok(if named < voter_has { Premise::Has(voter_has) } else { Premise::EndsAtMost(candidate_has) })
 }
 
-fn has_voted_for_another(history: History<'_>, voter: usize, candidate: usize, term: u64) -> Found<'_> {
+fn has_voted_for_another(history: EventsSoFar<'_>, voter: usize, candidate: usize, term: u64) -> Found<'_> {
     history.other_vote(voter, term, candidate).map(Premise::Voted).ok_or_else(|| {
         format!("server {voter} was not seen to vote for another server than {candidate} in term {term}")
     })
 }
 
-fn knew_term(history: History<'_>, server: usize, term: u64) -> Found<'_> {
+fn knew_term(history: EventsSoFar<'_>, server: usize, term: u64) -> Found<'_> {
     match history.terms_known_by(server).rfind(|(known, _)| *known >= term) {
         Some((_, event)) => Ok(Premise::KnewTerm(event)),
         // Every server begins in term 0.
@@ -123,7 +124,7 @@ fn knew_term(history: History<'_>, server: usize, term: u64) -> Found<'_> {
     }
 }
 
-fn was_told_of_term(history: History<'_>, server: usize, term: u64) -> Found<'_> {
+fn was_told_of_term(history: EventsSoFar<'_>, server: usize, term: u64) -> Found<'_> {
     match history.delivered_to(server).find(|hop| hop.content.term() >= Some(term)) {
         Some(hop) => Ok(Premise::WasTold(hop)),
         None if term == 0 => Ok(Premise::None),
@@ -132,7 +133,7 @@ fn was_told_of_term(history: History<'_>, server: usize, term: u64) -> Found<'_>
 }
 
 /// The candidate of `term` has just heard from the leader of the term before.
-fn had_leader(history: History<'_>, candidate: usize, term: u64) -> Found<'_> {
+fn had_leader(history: EventsSoFar<'_>, candidate: usize, term: u64) -> Found<'_> {
     match history.last_reply_to_leader(candidate, term.saturating_sub(1)) {
         Some((reply, silence)) if silence <= ELECTION_TIMEOUT_MIN => Ok(Premise::HadLeader(reply)),
         _ => Err(format!(
@@ -141,7 +142,7 @@ fn had_leader(history: History<'_>, candidate: usize, term: u64) -> Found<'_> {
     }
 }
 
-fn log_cannot_end_with(history: History<'_>, candidate: usize, term: u64, named: LogEnd) -> Found<'_> {
+fn log_cannot_end_with(history: EventsSoFar<'_>, candidate: usize, term: u64, named: LogEnd) -> Found<'_> {
     // A leader's snapshot may name an entry that never existed, and its receiver would repeat that.
     let exists = named.index == 0 || history.has_entry((named.index, named.term));
     let ends = possible_ends(history, candidate, term);
@@ -156,7 +157,7 @@ fn log_cannot_end_with(history: History<'_>, candidate: usize, term: u64, named:
     })
 }
 
-fn lacks_majority(history: History<'_>, server: usize, term: u64) -> Found<'_> {
+fn lacks_majority(history: EventsSoFar<'_>, server: usize, term: u64) -> Found<'_> {
     let votes = history.votes_for(server, term);
     let voters = ServerSet::from_iter(votes.iter().map(|vote| vote.from).chain([server]));
     require(!history.is_majority(voters.count()), || {
@@ -166,7 +167,7 @@ fn lacks_majority(history: History<'_>, server: usize, term: u64) -> Found<'_> {
 }
 
 /// No leader can have committed the index, or one of the `servers` that have applied it cannot know of that.
-fn is_applied_too_early<'a>(history: History<'a>, index: u64, servers: &[usize]) -> Found<'a> {
+fn is_applied_too_early<'a>(history: EventsSoFar<'a>, index: u64, servers: &[usize]) -> Found<'a> {
     let is_committed = (0..history.servers()).any(|leader| history.can_commit(leader, index));
     let knows = |&server: &usize| history.knows_commit(server, index);
     require(!is_committed || !servers.iter().all(knows), || format!("entry {index} was rightly committed"))?;
@@ -179,7 +180,7 @@ fn require(is_seen: bool, missed: impl FnOnce() -> String) -> Result<(), String>
 
 #[cfg(test)]
 mod tests {
-    use test_runner::events::script;
+    use crate::script;
 
     use super::*;
     use crate::scene::questions::witness;
@@ -187,7 +188,7 @@ mod tests {
     #[test]
     fn a_rule_of_safety_is_broken_only_with_its_premise() {
         script::check("premises.txt", |script, question| {
-            let (history, words) = (History::of(&script.recorder), Vec::from_iter(question.split(' ')));
+            let (history, words) = (EventsSoFar::of(&script.recorder), Vec::from_iter(question.split(' ')));
             match check(history, &witness(history, &words[1..]).observation, rules::named(words[0]).unwrap())
             {
                 Ok(_) => "broken".to_owned(),

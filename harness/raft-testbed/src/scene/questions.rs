@@ -2,16 +2,17 @@
 
 use labnode::State;
 use labrpc::Step;
+use test_runner::events::ServerMessage;
 use test_runner::events::{Content, EventKind};
 
-use super::history::{History, Hop};
+use super::history::EventsSoFar;
 use super::message::{Kind, Message, Place};
 use super::pattern::{Command, Names, Pattern};
 use super::witness::{Forbidden, Meaning, Observation, Witness};
 use crate::limits::RESPONSE;
 use crate::testbed::ApplyProgress;
 
-pub(super) fn witness(history: History<'_>, words: &[&str]) -> Witness {
+pub(super) fn witness(history: EventsSoFar<'_>, words: &[&str]) -> Witness {
     let (waited, words) = words.strip_prefix(&["must"]).map_or((None, words), |rest| (Some(RESPONSE), rest));
     let number = |word: &str| word.parse::<u64>().unwrap();
     let server = |word: &str| number(word) as usize;
@@ -54,7 +55,7 @@ pub(super) fn witness(history: History<'_>, words: &[&str]) -> Witness {
     Witness { observation, waited }
 }
 
-fn last_state(history: History<'_>, server: usize) -> Option<State> {
+fn last_state(history: EventsSoFar<'_>, server: usize) -> Option<State> {
     history.events().rev().find_map(|event| match event.what {
         EventKind::State { life, term, is_leader, .. } if life.server == server => {
             Some(State { term, is_leader })
@@ -63,8 +64,8 @@ fn last_state(history: History<'_>, server: usize) -> Option<State> {
     })
 }
 
-fn last_message(history: History<'_>, meaning: Meaning, command: Option<Command>) -> Observation {
-    let is_meant = |hop: &Hop<'_>| meaning != Meaning::LastEntry || hop.request.is_none();
+fn last_message(history: EventsSoFar<'_>, meaning: Meaning, command: Option<Command>) -> Observation {
+    let is_meant = |hop: &ServerMessage<'_>| meaning != Meaning::LastEntry || hop.request.is_none();
     let hop = history.hops(Step::Sent).rfind(is_meant).unwrap();
     let request = hop.request.unwrap_or(hop.content);
     let last = match request {

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use test_runner::Violation;
 use test_runner::events::{Endpoint, Number};
 
-use crate::scene::history::History;
+use crate::scene::history::EventsSoFar;
 use crate::scene::message::{Kind, Message, Place};
 use crate::scene::pattern::{Names, Pattern};
 use crate::scene::witness::Forbidden;
@@ -349,7 +349,7 @@ impl Stage {
     /// The events in which these messages were sent, as the evidence of a violation.
     pub fn departures(&self, messages: &[Message]) -> Vec<Number> {
         self.cfg.events(|events| {
-            let hops = messages.iter().filter_map(|message| History::of(events).departure(message.id));
+            let hops = messages.iter().filter_map(|message| EventsSoFar::of(events).departure(message.id));
             hops.map(|hop| hop.event.number).collect()
         })
     }

@@ -6,10 +6,11 @@
 
 use labnode::State;
 use labrpc::Step;
+use test_runner::events::ServerMessage;
 use test_runner::events::{AppendEntries, Content, Event, EventKind, ServerSet};
 use test_runner::{Violation, count, seconds, servers, show};
 
-use super::history::{History, Hop, committed_by, term_led};
+use super::history::{EventsSoFar, committed_by};
 use super::message::Kind;
 use super::pattern::Command;
 use super::possible_logs::{LogEnd, source_of};
@@ -18,7 +19,7 @@ use super::witness::{Forbidden, Observation, Witness};
 use crate::testbed::ApplyProgress;
 
 /// The violation that `witness` shows. It has no rule and no place yet.
-pub(super) fn of(history: History<'_>, witness: &Witness, premise: &Premise<'_>) -> Violation {
+pub(super) fn of(history: EventsSoFar<'_>, witness: &Witness, premise: &Premise<'_>) -> Violation {
     let within = witness.waited.map_or(String::new(), |limit| format!(" within {limit}"));
     let after_wait = witness.waited.map_or(String::new(), |limit| format!(", after a wait of {limit}"));
     match &witness.observation {
@@ -103,7 +104,7 @@ fn with_article(noun: &str) -> String {
 }
 
 /// A message as a predicate about its sender: "granted server 2's RequestVote (term 3, ..)".
-fn action(hop: &Hop<'_>) -> String {
+fn action(hop: &ServerMessage<'_>) -> String {
     let Some(request) = hop.request else {
         return format!("sent server {} {}", hop.to, with_article(&with_fields(hop.content)));
     };
@@ -117,7 +118,7 @@ fn action(hop: &Hop<'_>) -> String {
     format!("{verb} server {}'s {}", hop.to, with_fields(request))
 }
 
-fn sent(history: History<'_>, forbidden: &Forbidden, premise: &Premise<'_>) -> Violation {
+fn sent(history: EventsSoFar<'_>, forbidden: &Forbidden, premise: &Premise<'_>) -> Violation {
     let Forbidden { message, pattern, command, .. } = forbidden;
     let (from, to) = (message.from, message.to);
     let Some(hop) = history.departure(message.id) else {
@@ -157,7 +158,7 @@ fn position_of(&Command { ref bytes, index, term }: &Command) -> Violation {
 }
 
 /// The premise, as a clause about `server`.
-fn contradiction(history: History<'_>, server: usize, premise: &Premise<'_>) -> Option<Violation> {
+fn contradiction(history: EventsSoFar<'_>, server: usize, premise: &Premise<'_>) -> Option<Violation> {
     Some(match premise {
         Premise::None => return None,
         Premise::Has(entry) => has_entry(history, server, *entry),
@@ -171,9 +172,9 @@ fn contradiction(history: History<'_>, server: usize, premise: &Premise<'_>) -> 
             Violation::new(format!("no `start` had returned index {index} with term {term}")).index(*index)
         }
         Premise::Voted(vote) => dated(format!("it had {}", action(vote)), vote.event).server(vote.to),
-        Premise::KnewTerm(event) => match (Hop::of(event), &event.what) {
+        Premise::KnewTerm(event) => match (ServerMessage::of(event), &event.what) {
             (Some(hop), _)
-                if hop.request.is_some() && hop.content.term() > hop.request.and_then(term_led) =>
+                if hop.request.is_some() && hop.content.term() > hop.request.and_then(Content::term_led) =>
             {
                 let reply = with_fields(hop.content);
                 dated(format!("it had sent server {} a {reply}", hop.to), event)
@@ -202,9 +203,9 @@ fn contradiction(history: History<'_>, server: usize, premise: &Premise<'_>) -> 
     })
 }
 
-fn has_entry(history: History<'_>, server: usize, entry: LogEnd) -> Violation {
+fn has_entry(history: EventsSoFar<'_>, server: usize, entry: LogEnd) -> Violation {
     let LogEnd { index, term } = entry;
-    let clause = match source_of(history, server, entry).map(|source| (source, Hop::of(source))) {
+    let clause = match source_of(history, server, entry).map(|source| (source, ServerMessage::of(source))) {
         Some((source, None)) => {
             let accepted = dated(format!("its `start` had returned index {index} and term {term}"), source);
             let applies = |event: &&Event| match event.what {
@@ -218,7 +219,7 @@ fn has_entry(history: History<'_>, server: usize, entry: LogEnd) -> Violation {
                 applied.map(|event| dated("it had applied that index".to_owned(), event)),
             )
         }
-        Some((source, Some(Hop { request: Some(Content::InstallSnapshot(_)), .. }))) => {
+        Some((source, Some(ServerMessage { request: Some(Content::InstallSnapshot(_)), .. }))) => {
             dated(format!("it had acknowledged a snapshot up to {entry}"), source)
         }
         Some((source, _)) => dated(format!("it had acknowledged {entry}"), source),
@@ -228,22 +229,22 @@ fn has_entry(history: History<'_>, server: usize, entry: LogEnd) -> Violation {
 }
 
 /// The senders of these messages, in ascending order.
-fn senders(hops: &[Hop<'_>]) -> Vec<usize> {
+fn senders(hops: &[ServerMessage<'_>]) -> Vec<usize> {
     Vec::from_iter(ServerSet::from_iter(hops.iter().map(|hop| hop.from)).iter())
 }
 
-fn first_of_each_sender(hops: &[Hop<'_>]) -> Vec<u64> {
+fn first_of_each_sender(hops: &[ServerMessage<'_>]) -> Vec<u64> {
     let first = |sender| Some(hops.iter().find(|hop| hop.from == sender)?.event.number);
     senders(hops).into_iter().filter_map(first).collect()
 }
 
 /// One server and a number of others, as a share of all.
-fn share(history: History<'_>, others: usize) -> String {
+fn share(history: EventsSoFar<'_>, others: usize) -> String {
     format!("{} of {}", others + 1, count(history.servers(), "server"))
 }
 
 /// The last message of a server, to a certain receiver or to any. It is only context, so it is not cited.
-fn last_message(history: History<'_>, from: usize, to: Option<usize>) -> Option<Violation> {
+fn last_message(history: EventsSoFar<'_>, from: usize, to: Option<usize>) -> Option<Violation> {
     let last = history.sent_by(from).rfind(|hop| to.is_none_or(|to| hop.to == to))?;
     let whom = to.map_or(String::new(), |to| format!(" to server {to}"));
     let (action, time) = (action(&last), seconds(last.event.at));
@@ -254,7 +255,7 @@ fn state_in_words(State { term, is_leader }: State) -> String {
     format!("term {term}, {}", if is_leader { "leader" } else { "not leader" })
 }
 
-fn state_returned(history: History<'_>, server: usize, state: State) -> Violation {
+fn state_returned(history: EventsSoFar<'_>, server: usize, state: State) -> Violation {
     let text = format!("`state` of server {server} returned ({})", state_in_words(state));
     let answer = match history.last_answer(server, state) {
         Some(event) => dated(text, event),
@@ -264,7 +265,7 @@ fn state_returned(history: History<'_>, server: usize, state: State) -> Violatio
 }
 
 fn not_leading(
-    history: History<'_>,
+    history: EventsSoFar<'_>,
     server: usize,
     term: u64,
     returned: Option<State>,
@@ -286,7 +287,7 @@ fn not_leading(
 }
 
 fn no_leader(
-    history: History<'_>,
+    history: EventsSoFar<'_>,
     candidates: &[usize],
     states: &[(usize, State)],
     within: &str,
@@ -308,7 +309,7 @@ fn no_leader(
 }
 
 /// `appliers` is empty if all servers that applied the command have crashed since.
-fn applied(history: History<'_>, command: &Command, appliers: &[usize]) -> Violation {
+fn applied(history: EventsSoFar<'_>, command: &Command, appliers: &[usize]) -> Violation {
     let (shown, index) = (show(&command.bytes), command.index);
     let meant = (0..history.servers()).filter(|server| appliers.is_empty() || appliers.contains(server));
     let mut applications =
@@ -345,9 +346,14 @@ fn applied(history: History<'_>, command: &Command, appliers: &[usize]) -> Viola
 }
 
 /// The messages that had reached a server when it applied a command in the event `application`.
-fn grounds_to_apply(whole: History<'_>, server: usize, command: &Command, application: &Event) -> Violation {
+fn grounds_to_apply(
+    whole: EventsSoFar<'_>,
+    server: usize,
+    command: &Command,
+    application: &Event,
+) -> Violation {
     let (history, index) = (whole.before(application), command.index);
-    let requests = || history.delivered_to(server).filter(|hop| term_led(hop.content).is_some());
+    let requests = || history.delivered_to(server).filter(|hop| hop.content.term_led().is_some());
     let own_term = history.last_term_led_by(server);
     let heard_term = requests().filter_map(|hop| hop.content.term()).max();
     let news = whole.news_of_commit(server, index).filter(|news| news.event.number < application.number);
@@ -364,8 +370,9 @@ fn grounds_to_apply(whole: History<'_>, server: usize, command: &Command, applic
             let got =
                 dated(format!("{which} server {from}'s {}", with_fields(request.content)), request.event);
             let known = history.before(request.event).term_known_by(server);
-            let is_rejection =
-                |reply: &Hop<'_>| reply.message.call == request.message.call && reply.accepted().is_none();
+            let is_rejection = |reply: &ServerMessage<'_>| {
+                reply.message.call == request.message.call && reply.accepted().is_none()
+            };
             let remark = match whole.sent_by(server).find(is_rejection).map(|reply| reply.content) {
                 _ if known > term => {
                     Some(format!("when its own messages or `state` had already shown term {known}"))
@@ -386,7 +393,7 @@ fn grounds_to_apply(whole: History<'_>, server: usize, command: &Command, applic
 }
 
 /// The replies that have reached `leader` and acknowledge `index`. `term` is that of its requests.
-fn acknowledgements(history: History<'_>, leader: usize, term: u64, index: u64) -> Violation {
+fn acknowledgements(history: EventsSoFar<'_>, leader: usize, term: u64, index: u64) -> Violation {
     let all = history.acknowledgements(leader, index);
     let of_terms = |is_meant: &dyn Fn(u64) -> bool| {
         Vec::from_iter(all.iter().filter(|(_, append)| is_meant(append.term)).map(|(reply, _)| *reply))
@@ -412,7 +419,7 @@ fn acknowledgements(history: History<'_>, leader: usize, term: u64, index: u64) 
 }
 
 /// The servers that have accepted an AppendEntries with this command, if there are any.
-fn acceptors(history: History<'_>, command: &Command) -> Option<Violation> {
+fn acceptors(history: EventsSoFar<'_>, command: &Command) -> Option<Violation> {
     let summary = test_runner::events::Command::of(&command.bytes);
     let carries = |request: &Content| match request {
         Content::AppendEntries(append) => append.entries.iter().any(|entry| entry.command == summary),
@@ -425,7 +432,7 @@ fn acceptors(history: History<'_>, command: &Command) -> Option<Violation> {
 }
 
 /// The servers that lack `index`, and how far they are.
-fn not_applied(history: History<'_>, index: u64, progress: &ApplyProgress) -> Violation {
+fn not_applied(history: EventsSoFar<'_>, index: u64, progress: &ApplyProgress) -> Violation {
     let ApplyProgress { appliers, last_applied } = progress;
     let mut behind = Vec::from_iter((0..last_applied.len()).filter(|server| !appliers.contains(server)));
     let is_up = |server: &usize| last_applied[*server].is_some() && history.is_connected(*server);
@@ -447,10 +454,11 @@ fn not_applied(history: History<'_>, index: u64, progress: &ApplyProgress) -> Vi
     let text = parts.join("; ");
     // A server that has accepted the news of the commit needs nothing more from the others.
     let acceptance = |&server: &usize| {
-        let commits =
-            |reply: &Hop<'_>| reply.accepted().is_some_and(|request| committed_by(request) >= Some(index));
+        let commits = |reply: &ServerMessage<'_>| {
+            reply.accepted().is_some_and(|request| committed_by(request) >= Some(index))
+        };
         let started = history.start_of(server);
-        let is_in_this_life = |reply: &Hop<'_>| reply.event.number > started;
+        let is_in_this_life = |reply: &ServerMessage<'_>| reply.event.number > started;
         history.sent_by(server).filter(is_in_this_life).find(commits).filter(|_| is_up(&server))
     };
     let leader = history.newest_leader().filter(|(_, leader)| behind.contains(leader) && history.is_whole());
@@ -471,7 +479,7 @@ fn not_applied(history: History<'_>, index: u64, progress: &ApplyProgress) -> Vi
 
 #[cfg(test)]
 mod tests {
-    use test_runner::events::script;
+    use crate::script;
     use test_runner::rules;
 
     use super::*;
@@ -480,7 +488,7 @@ mod tests {
     #[test]
     fn a_failure_says_what_its_check_has_seen() {
         script::check("violations.txt", |script, question| {
-            let (history, words) = (History::of(&script.recorder), Vec::from_iter(question.split(' ')));
+            let (history, words) = (EventsSoFar::of(&script.recorder), Vec::from_iter(question.split(' ')));
             let witness = questions::witness(history, &words[1..]);
             let premise = premises::check(history, &witness.observation, rules::named(words[0]).unwrap());
             let Violation { text, servers, index, term, mut evidence, .. } =

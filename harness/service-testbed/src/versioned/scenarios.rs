@@ -77,8 +77,8 @@ pub fn lost_replies(clerk: &mut TestClerk, control: &MessageControl) {
     control.calm();
 }
 
-/// A leader is deposed after it has passed a put of `key` on, and answers that it does not lead. The next leader commits
-/// the put, so its repetition is refused. No message of the clerk is lost.
+/// A leader is deposed after it has passed a put of `key` on, and answers that it does not lead. The next leader
+/// commits the put, so its repetition is refused. No message of the clerk is lost.
 ///
 /// The three servers are the group that has the key, beginning with its leader. Returns the clerk.
 #[track_caller]

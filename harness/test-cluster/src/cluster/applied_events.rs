@@ -52,8 +52,8 @@ fn applied(event: &Event) -> Option<(Life, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::script::{self, value};
     use crate::oracles::rules::APPLIED_IN_ORDER;
+    use crate::script::{self, value};
 
     /// The last event is wrong. `? order` says that it is out of order, and `? differs 1 index 2` that server 1 has
     /// applied another command at index 2.

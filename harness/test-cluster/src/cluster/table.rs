@@ -234,7 +234,8 @@ fn tail((base, term): (u64, u64), runs: &[(u64, u64, u64)], term_text: fn(u64) -
 mod tests {
     use super::*;
     use crate::events::cluster_state::Standing;
-    use crate::events::{Command, Entry, IdleState, Life, Transition, script};
+    use crate::events::{Command, Entry, IdleState, Life, Transition};
+    use crate::script;
 
     fn peer(server: usize, role: Role, terms: &[u64]) -> Peer {
         let entries: Vec<Entry> =

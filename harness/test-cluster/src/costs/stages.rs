@@ -187,7 +187,7 @@ fn acknowledges(event: &Event, leader: Life, index: u64) -> Option<Party> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::script::Script;
+    use crate::script::Script;
 
     /// A clerk's command at five servers. Each `{STAGE}` is a place where it may be delayed.
     const COMMAND: &str = "clerk1: put k v\nclerk1>3 other other\n{Request}clerk1>0\n\

@@ -78,7 +78,7 @@ impl Refusal {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::script::Script;
+    use crate::script::Script;
 
     /// The first violation in a history that has these lines `times` times.
     fn violation(lines: &str, times: u32) -> Option<String> {

@@ -249,7 +249,7 @@ fn warning(request: &MessageStep, rate: u32) -> String {
 mod tests {
     use super::*;
     use crate::events::Groups;
-    use crate::events::script::Script;
+    use crate::script::Script;
 
     const HEARTBEAT: &str = "0>1 append 1 after 0/0 lost\n";
 

@@ -120,7 +120,7 @@ impl Server {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::script;
+    use crate::script;
 
     #[test]
     fn only_a_handler_that_its_server_has_left_behind_is_stuck() {

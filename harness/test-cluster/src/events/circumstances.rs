@@ -76,7 +76,7 @@ fn peers(server: usize, groups: Option<&Groups>) -> Range<usize> {
 
 #[cfg(test)]
 mod tests {
-    use crate::events::script;
+    use crate::script;
 
     #[test]
     fn a_history_has_the_circumstances_that_its_events_show() {

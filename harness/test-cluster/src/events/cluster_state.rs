@@ -449,7 +449,7 @@ impl Peer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::script;
+    use crate::script;
 
     /// The question `? 1` asks for the state of server 1, and `? compacted` for the servers whose logs the last event
     /// compacted. `? progress` asks for server 0's progress with server 1.

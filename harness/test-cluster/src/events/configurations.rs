@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use litemap::LiteMap;
 
-use super::{Command, Content, Event, EventKind, Seen, ServerSet};
+use super::{Command, Content, Event, EventKind, EventView, ServerSet};
 
 /// The configurations of one Raft group, as far as the events show them. Methods return `None` for a configuration that
 /// is unknown, because its leader was elected with custom messages.
@@ -53,7 +53,7 @@ impl Configurations {
         }
     }
 
-    fn follow(&mut self, seen: &Seen<'_>) {
+    fn follow(&mut self, seen: &EventView<'_>) {
         match *seen.what {
             EventKind::Ask { life, request } if request.is_change() => self.changing.push(life.server),
             EventKind::Accept { life, index, term, command, .. } => {

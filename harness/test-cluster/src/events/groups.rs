@@ -19,7 +19,7 @@ impl Groups {
     }
 
     /// Groups with these numbers of servers, and ids from 0.
-    pub(crate) fn of_sizes(sizes: &[usize]) -> Groups {
+    pub fn of_sizes(sizes: &[usize]) -> Groups {
         Groups((0..).zip(sizes.iter().copied()).collect())
     }
 

@@ -11,10 +11,10 @@ use super::{Answered, Number, Party};
 /// RPCs that have a message on its way or a running handler.
 #[derive(Default)]
 pub(crate) struct InFlight {
-    calls: FxHashMap<CallId, Call>,
+    calls: FxHashMap<CallId, OpenRpc>,
 }
 
-struct Call {
+struct OpenRpc {
     request: Decoded,
     /// The event by which the request was sent.
     began: Number,
@@ -56,7 +56,7 @@ impl InFlight {
         let is_request = envelope.kind == Kind::Request;
         if is_request && step == Step::Sent {
             let request = read(false);
-            let call = Call {
+            let call = OpenRpc {
                 request: request.clone(),
                 began: number,
                 handled: None,
@@ -104,7 +104,7 @@ impl InFlight {
     }
 }
 
-impl Call {
+impl OpenRpc {
     fn reply(&self, id: MessageId) -> Option<Decoded> {
         self.replies.iter().find(|(its, _)| *its == id).map(|(_, content)| content.clone())
     }

@@ -35,7 +35,7 @@ pub struct Inspection {
     pub is_full: bool,
     /// The first variables that fit no reading of the log's placeholder, with their time and their server.
     pub misfit: Option<String>,
-    pub(crate) is_on: bool,
+    pub is_on: bool,
     /// `None` before the first variables.
     placeholder: Option<Placeholder>,
     entries: usize,
@@ -222,7 +222,7 @@ impl Inspection {
     }
 
     /// Ends a step, which is kept if anything has happened in it.
-    pub(super) fn rest(&mut self, life: Life, event: Number, at: Duration, variables: Variables) {
+    pub fn rest(&mut self, life: Life, event: Number, at: Duration, variables: Variables) {
         if self.server(life.server).is_over {
             return;
         }
@@ -250,7 +250,7 @@ impl Inspection {
 
 #[cfg(test)]
 mod tests {
-    use crate::events::script::Script;
+    use crate::script::Script;
 
     #[test]
     fn no_step_begins_after_the_last_event() {

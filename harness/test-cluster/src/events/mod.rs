@@ -35,8 +35,8 @@ mod payloads;
 mod placeholder;
 mod recent_events;
 mod recorder;
-pub mod script;
 pub mod seen_log;
+mod server_message;
 mod server_set;
 mod spare_vote;
 mod suspect;
@@ -74,6 +74,7 @@ pub use origins::{Origins, Place, Save, Saved};
 pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
+pub use server_message::ServerMessage;
 pub use server_set::ServerSet;
 pub use spare_vote::is_vote_spare;
 pub use suspect::{Suspect, Suspicion};
@@ -325,15 +326,6 @@ pub struct Arrival<'a> {
     pub request: &'a Content,
 }
 
-impl Arrival<'_> {
-    /// The sender's term, if only a leader sends this request.
-    pub(crate) fn term_led(&self) -> Option<u64> {
-        self.request
-            .term()
-            .filter(|_| matches!(self.request, Content::AppendEntries(_) | Content::InstallSnapshot(_)))
-    }
-}
-
 /// A reply that a server sends, whether or not it will arrive.
 #[derive(Clone, Copy, Debug)]
 pub struct Answer<'a> {
@@ -351,7 +343,7 @@ pub struct Answer<'a> {
 }
 
 /// An event as oracles look at it. For a message, it says what this step means. It is computed once for all oracles.
-pub struct Seen<'a> {
+pub struct EventView<'a> {
     pub(crate) number: Number,
     pub(crate) what: &'a EventKind,
     /// A request or reply that one server sends to another: sender, receiver and content.
@@ -365,9 +357,9 @@ pub struct Seen<'a> {
 }
 
 impl Event {
-    pub fn seen(&self) -> Seen<'_> {
+    pub fn seen(&self) -> EventView<'_> {
         let (number, what) = (self.number, &self.what);
-        let mut seen = Seen { number, what, sent: None, arrival: None, answer: None, leads: None };
+        let mut seen = EventView { number, what, sent: None, arrival: None, answer: None, leads: None };
         let message = match what {
             EventKind::Message(message) => message,
             EventKind::State { life, term, is_leader: true, .. } | EventKind::Accept { life, term, .. } => {
@@ -394,7 +386,7 @@ impl Event {
             (Step::Delivered, None) => {
                 let arrival = Arrival { number, from, to, sender_lives, request: content };
                 seen.arrival = Some(arrival);
-                seen.leads = arrival.term_led().map(|term| (from, term));
+                seen.leads = content.term_led().map(|term| (from, term));
             }
             _ => {}
         }
@@ -402,7 +394,7 @@ impl Event {
     }
 }
 
-impl Seen<'_> {
+impl EventView<'_> {
     /// For a message that one server sends to another: sender, receiver, and what it can carry beyond its content.
     pub(crate) fn extra(&self) -> Option<(usize, usize, Extra)> {
         let (Some((from, to, _)), EventKind::Message(message)) = (self.sent, self.what) else { return None };

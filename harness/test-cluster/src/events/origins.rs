@@ -89,7 +89,8 @@ impl Origins {
         self.snapshot_sizes.get(server).into_iter().flatten()
     }
 
-    /// The saves with their contents, oldest first. Empty unless the run [repeats](suite_protocol::Order::repetition) a failed one.
+    /// The saves with their contents, oldest first. Empty unless the run [repeats](suite_protocol::Order::repetition) a
+    /// failed one.
     pub fn contents(&self) -> impl DoubleEndedIterator<Item = &Saved> {
         self.contents.iter().flatten()
     }

@@ -69,14 +69,14 @@ pub struct Events {
     before: ClusterState,
     origins: Origins,
     circumstances: Tracker,
-    pub(crate) inspection: Inspection,
+    pub inspection: Inspection,
     payloads: Payloads,
     /// `None` unless it was asked for, and if it has grown too large.
-    pub(crate) transcript: Option<Box<Transcript>>,
+    pub transcript: Option<Box<Transcript>>,
     activities: VecDeque<Activity>,
     /// The version that a put expects, by the number of its operation. [`EventKind::Call`] can get no new field.
     versions: VecDeque<(Number, u64)>,
-    pub(crate) suspicions: Vec<super::Suspicion>,
+    pub suspicions: Vec<super::Suspicion>,
     /// Whether an oracle has detected a violation.
     has_violation: bool,
     /// The commands that the test has given to `start`, whatever the answer was.
@@ -210,7 +210,7 @@ impl Events {
     }
 
     /// Records the variables of a living server whose threads rest.
-    pub(crate) fn rest(&mut self, server: usize, at: Duration, variables: labnode::Variables) {
+    pub fn rest(&mut self, server: usize, at: Duration, variables: labnode::Variables) {
         if let Some(life) = self.life(server) {
             self.inspection.rest(life, self.next, at, variables);
         }
@@ -248,7 +248,7 @@ impl Events {
         self.has_violation
     }
 
-    pub(crate) fn set_cast(&mut self, cast: Cast) {
+    pub fn set_cast(&mut self, cast: Cast) {
         self.before.cast = Some(cast);
     }
 
@@ -299,7 +299,7 @@ impl Events {
     }
 
     /// Records that a server writes to its disk.
-    pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state: &[u8], snapshot: &[u8]) {
+    pub fn saved(&mut self, at: Duration, server: usize, place: Place, state: &[u8], snapshot: &[u8]) {
         let save = Save { before: self.next, at, server, place, state_bytes: state.len() };
         self.inspection.save(save, snapshot);
         if !self.closed {
@@ -324,7 +324,7 @@ impl Events {
         self.groups.as_ref()
     }
 
-    pub(crate) fn set_groups(&mut self, groups: Groups) {
+    pub fn set_groups(&mut self, groups: Groups) {
         self.groups = Some(groups);
     }
 
@@ -580,7 +580,7 @@ mod tests {
     use super::*;
     use crate::events::Answered;
     use crate::events::cluster_state::{Peer, Role};
-    use crate::events::script::{self, Script};
+    use crate::script::{self, Script};
 
     /// The question `? last` asks for the last event, `? promises` for all promises, and `? calls` for the number of
     /// RPCs that are not over.

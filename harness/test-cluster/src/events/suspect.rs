@@ -6,7 +6,6 @@ use labsim::ThreadDump;
 
 /// The code in which a bug has shown. A suite [names it](crate::run::Run::suspect) if the messages do not.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Suspect {
     /// The thread with this name has called the solution, and the call has not returned.
     Waiting(String),
@@ -27,7 +26,6 @@ pub enum Suspect {
 
 /// The record of a [`Suspect`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Suspicion {
     /// The code.
     pub suspect: Suspect,

@@ -123,19 +123,19 @@ impl Transcript {
         }
     }
 
-    pub(super) fn add_command(&mut self, bytes: &[u8]) {
+    pub fn add_command(&mut self, bytes: &[u8]) {
         self.memory += size_of::<Command>() + bytes.len();
         self.commands.insert(Command::of(bytes), bytes.into());
     }
 
-    pub(crate) fn asked(&mut self, number: Number, key: &str, value: Option<&str>) {
+    pub fn asked(&mut self, number: Number, key: &str, value: Option<&str>) {
         self.memory += key.len() + value.map_or(0, str::len);
         let operation =
             WholeOperation { key: key.to_owned(), value: value.map(str::to_owned), outcome: None };
         self.operations.insert(number, operation);
     }
 
-    pub(crate) fn returned(&mut self, asked: Number, outcome: Option<Outcome>) {
+    pub fn returned(&mut self, asked: Number, outcome: Option<Outcome>) {
         if let Some(Outcome::Read(value)) = &outcome {
             self.memory += value.len();
         }
@@ -144,14 +144,7 @@ impl Transcript {
         }
     }
 
-    pub(super) fn saved(
-        &mut self,
-        before: Number,
-        at: Duration,
-        server: usize,
-        state: &[u8],
-        snapshot: &[u8],
-    ) {
+    pub fn saved(&mut self, before: Number, at: Duration, server: usize, state: &[u8], snapshot: &[u8]) {
         let last = self.snapshots.iter().rfind(|saved| saved.server == server);
         if last.map_or(&[][..], |last| &last.snapshot) != snapshot {
             self.memory += state.len() + snapshot.len();

@@ -33,7 +33,7 @@ impl Events {
 mod tests {
     use super::*;
     use crate::events::cluster_state::Changes;
-    use crate::events::script::Script;
+    use crate::script::Script;
 
     #[test]
     fn undecoded_events_show_no_term_and_no_leader() {

@@ -40,7 +40,7 @@
 
 use super::rules::{ACKNOWLEDGED as KEPT, CONSISTENCY_CHECK, ELECTION_RESTRICTION as RESTRICTION};
 use super::{CustomMessages, Habit, Judged, Observed, Warnings, Witness};
-use crate::events::{AppendEntries, Arrival, Content, EventKind, Number, RequestVote, Seen};
+use crate::events::{AppendEntries, Arrival, Content, EventKind, EventView, Number, RequestVote};
 
 pub(crate) struct AcknowledgedEntries {
     servers: Vec<Server>,
@@ -94,7 +94,7 @@ impl AcknowledgedEntries {
         AcknowledgedEntries { servers: (0..servers).map(|_| Server::default()).collect() }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, custom: &CustomMessages) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>, custom: &CustomMessages) -> Judged {
         match *seen.what {
             EventKind::Start { life, .. } => {
                 let server = &mut self.servers[life.server];
@@ -136,7 +136,7 @@ impl AcknowledgedEntries {
         Ok(())
     }
 
-    fn arrives(&mut self, seen: &Seen<'_>, arrival: Arrival<'_>) -> Judged {
+    fn arrives(&mut self, seen: &EventView<'_>, arrival: Arrival<'_>) -> Judged {
         let (from, to) = (arrival.from.server, arrival.to.server);
         let (under, tip) = match arrival.request {
             Content::AppendEntries(asked) => {

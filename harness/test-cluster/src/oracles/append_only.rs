@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use super::by_index::ByIndex;
 use super::rules::APPEND_ONLY as RULE;
 use super::{Judged, Observed, Witness};
-use crate::events::{Content, Seen};
+use crate::events::{Content, EventView};
 
 #[derive(Default)]
 pub(crate) struct AppendOnly {
@@ -52,7 +52,7 @@ impl AppendOnly {
         })
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>) -> Judged {
         let Some(arrival) = seen.arrival else { return Ok(()) };
         match arrival.request {
             Content::AppendEntries(append) => {
@@ -75,7 +75,7 @@ impl AppendOnly {
 
 impl Reign {
     /// Records an entry that a message of the term `reign` names.
-    fn show(&mut self, seen: &Seen<'_>, reign: u64, (index, term): (u64, u64)) -> Judged {
+    fn show(&mut self, seen: &EventView<'_>, reign: u64, (index, term): (u64, u64)) -> Judged {
         let is_listed = self.messages.last().is_some_and(|last| last.event == seen.number);
         let message = self.messages.len() - usize::from(is_listed);
         let Some(&mut first) = self.log.get_or_insert(index, Shown { term, message }) else { return Ok(()) };

@@ -49,7 +49,7 @@ use std::collections::BTreeMap;
 use super::rules::{APPLY, COMMIT, ONE_CHANGE};
 use super::{CustomMessages, Judged, Observed, Witness};
 use crate::events::{
-    Answer, AppendEntries, Arrival, Configurations, Content, EventKind, InstallSnapshot, Number, Seen,
+    Answer, AppendEntries, Arrival, Configurations, Content, EventKind, EventView, InstallSnapshot, Number,
     ServerSet,
 };
 use crate::text::{self, servers};
@@ -147,7 +147,7 @@ impl CommitRule {
 
     pub(crate) fn see(
         &mut self,
-        seen: &Seen<'_>,
+        seen: &EventView<'_>,
         configurations: &Configurations,
         custom: &CustomMessages,
     ) -> Judged {
@@ -204,7 +204,7 @@ impl CommitRule {
     /// Reports a violation if a leader's message claims that more is committed than the leader can know.
     fn sender(
         &mut self,
-        seen: &Seen<'_>,
+        seen: &EventView<'_>,
         arrival: Arrival<'_>,
         configurations: &Configurations,
         custom: &CustomMessages,

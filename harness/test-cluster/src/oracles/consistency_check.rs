@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use super::log_matching::LogMatching;
 use super::rules::CONSISTENCY_CHECK as RULE;
 use super::{CustomMessages, Judged, Witness};
-use crate::events::{Content, Seen};
+use crate::events::{Content, EventView};
 
 pub(crate) struct ConsistencyCheck {
     servers: Vec<Server>,
@@ -35,7 +35,7 @@ impl ConsistencyCheck {
         ConsistencyCheck { servers: (0..servers).map(|_| Server::default()).collect() }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, log: &LogMatching, custom: &CustomMessages) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>, log: &LogMatching, custom: &CustomMessages) -> Judged {
         if let Some((life, term)) = seen.leads {
             self.servers[life.server].led.insert(term);
         }

@@ -9,7 +9,7 @@
 use rustc_hash::FxHashMap;
 
 use super::{Rule, Warnings};
-use crate::events::{EventKind, Number, Seen};
+use crate::events::{EventKind, EventView, Number};
 
 pub(crate) struct CustomMessages {
     servers: Vec<Server>,
@@ -34,7 +34,7 @@ impl CustomMessages {
         CustomMessages { servers, data: None, started: FxHashMap::default(), warnings }
     }
 
-    pub(super) fn see(&mut self, seen: &Seen<'_>) {
+    pub(super) fn see(&mut self, seen: &EventView<'_>) {
         if let Some((_, to, extra)) = seen.extra().filter(|(.., extra)| extra.is_custom) {
             self.servers[to].votes = Some((seen.number, u64::MAX));
             if extra.has_data {

@@ -18,7 +18,7 @@ use litemap::LiteMap;
 
 use super::rules::ELECTION_MAJORITY as RULE;
 use super::{CustomMessages, Judged, Observed, Witness};
-use crate::events::{Configurations, Content, EventKind, Number, Seen, ServerSet};
+use crate::events::{Configurations, Content, EventKind, EventView, Number, ServerSet};
 use crate::text;
 
 #[derive(Default)]
@@ -48,7 +48,7 @@ impl Election {
 impl ElectionMajority {
     pub(crate) fn see(
         &mut self,
-        seen: &Seen<'_>,
+        seen: &EventView<'_>,
         configurations: &Configurations,
         custom: &CustomMessages,
     ) -> Judged {

@@ -21,7 +21,7 @@ use super::by_index::ByIndex;
 use super::log_matching::LogMatching;
 use super::rules::LEADER_COMPLETENESS as RULE;
 use super::{Judged, Observed, Witness};
-use crate::events::{Content, EventKind, Number, Seen};
+use crate::events::{Content, EventKind, EventView, Number};
 
 #[derive(Default)]
 pub(crate) struct LeaderCompleteness {
@@ -49,7 +49,7 @@ impl LeaderCompleteness {
         self.committed.get(index).map(|committed| (committed.term, committed.event))
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, log: &LogMatching, reigns: &AppendOnly) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>, log: &LogMatching, reigns: &AppendOnly) -> Judged {
         if let Some((_, term)) = seen.leads {
             if self.leaders.insert(term, seen.observed()).is_none() {
                 self.takes_office(seen.observed(), term)?;

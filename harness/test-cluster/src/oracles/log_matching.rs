@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use super::by_index::ByIndex;
 use super::rules::LOG_MATCHING as RULE;
 use super::{Judged, Observed, Witness};
-use crate::events::{Command, Content, EventKind, Number, Seen};
+use crate::events::{Command, Content, EventKind, EventView, Number};
 
 /// Every entry that a message has shown.
 #[derive(Default)]
@@ -78,7 +78,7 @@ impl LogMatching {
         self.first.get(index).filter(|first| first.term == term).or_else(|| self.others.get(&(index, term)))
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>) -> Judged {
         if let EventKind::Accept { index, term, command, .. } = *seen.what {
             let source = Source { shown: &seen.observed(), prev_term: None, reaches: 0 };
             return self.enter((index, term), command, source);

@@ -70,7 +70,7 @@ pub(crate) use tolerance::{Tolerance, is_scored_by_rule};
 pub(crate) use warnings::{Warned, Warnings};
 use witness::Witness;
 
-use crate::events::{Configurations, Content, Event, Groups, Life, Seen, Watcher};
+use crate::events::{Configurations, Content, Event, EventView, Groups, Life, Watcher};
 pub(crate) use crate::rule::{Judged, Rule};
 
 /// The watcher for a cluster with these groups, or `None` if every rule is off.
@@ -124,7 +124,7 @@ macro_rules! oracles {
             }
 
             /// Shows the event to each oracle, in the order of the table.
-            fn ask(&mut self, $seen: &Seen<'_>) -> Judged {
+            fn ask(&mut self, $seen: &EventView<'_>) -> Judged {
                 let $all = self;
                 $($all.tolerance.pass($see)?;)*
                 Ok(())
@@ -192,8 +192,8 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::events::script::{self, Script};
     use crate::rule::{self, Violation};
+    use crate::script::{self, Script};
 
     /// The first violation in a history, with its rule's name, or else the warnings and the relaxed rules.
     /// `? oracles 3 5` asks about groups of these sizes, and `? witness` also for the suspects and the marked events.

@@ -8,7 +8,7 @@ use std::fmt;
 
 use labrpc::Step;
 
-use crate::events::{Content, EventKind, Life, MessageStep, Number, Party, Seen};
+use crate::events::{Content, EventKind, EventView, Life, MessageStep, Number, Party};
 
 /// An action of a server. It is displayed without its subject, in a form that also fits after "had".
 #[derive(Clone, Copy)]
@@ -60,7 +60,7 @@ enum Rpc {
     InstallSnapshot,
 }
 
-impl Seen<'_> {
+impl EventView<'_> {
     /// The action that this event shows.
     ///
     /// Panics unless the event is one of the paper's messages between servers, a result of `state`, `start` or

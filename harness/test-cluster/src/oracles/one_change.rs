@@ -12,10 +12,10 @@
 use super::commit_rule::CommitRule;
 use super::rules::ONE_CHANGE as RULE;
 use super::{CustomMessages, Judged, Witness};
-use crate::events::{Configurations, EventKind, Seen};
+use crate::events::{Configurations, EventKind, EventView};
 
 pub(crate) fn see(
-    seen: &Seen<'_>,
+    seen: &EventView<'_>,
     configurations: &Configurations,
     commits: &CommitRule,
     custom: &CustomMessages,

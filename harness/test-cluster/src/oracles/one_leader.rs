@@ -11,7 +11,7 @@ use litemap::LiteMap;
 
 use super::rules::ONE_LEADER as RULE;
 use super::{Judged, Observed, Witness};
-use crate::events::{EventKind, Seen};
+use crate::events::{EventKind, EventView};
 
 #[derive(Default)]
 pub(crate) struct OneLeader {
@@ -20,7 +20,7 @@ pub(crate) struct OneLeader {
 }
 
 impl OneLeader {
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>) -> Judged {
         let Some((life, term)) = seen.leads else { return Ok(()) };
         let first = *self.leaders.entry(term).or_insert(seen.observed());
         if first.by.server == life.server {

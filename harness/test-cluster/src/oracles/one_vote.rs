@@ -21,7 +21,7 @@ use litemap::LiteMap;
 
 use super::rules::ONE_VOTE as RULE;
 use super::{Habit, Judged, Observed, Warnings, Witness};
-use crate::events::{Content, EventKind, Life, Number, Seen};
+use crate::events::{Content, EventKind, EventView, Life, Number};
 
 #[derive(Default)]
 pub(crate) struct OneVote {
@@ -47,11 +47,13 @@ struct Vote {
 }
 
 impl OneVote {
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, warnings: &Warnings) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>, warnings: &Warnings) -> Judged {
         if let EventKind::Crash { life, .. } = *seen.what {
             self.votes.retain(|_, vote| vote.only_in != Some(life));
         }
-        if let Some((arrival, term)) = seen.arrival.and_then(|arrival| Some((arrival, arrival.term_led()?))) {
+        if let Some((arrival, term)) =
+            seen.arrival.and_then(|arrival| Some((arrival, arrival.request.term_led()?)))
+        {
             self.leaders.entry((arrival.to.server, term)).or_insert((arrival.from.server, seen.number));
         }
         if let Some((from, to, Content::RequestVote(_))) = seen.sent {

@@ -12,7 +12,7 @@
 
 use super::rules::SNAPSHOT_BOUNDS as RULE;
 use super::{CustomMessages, Judged, Witness};
-use crate::events::{Content, EventKind, Seen};
+use crate::events::{Content, EventKind, EventView};
 
 pub(crate) struct SnapshotBounds {
     /// The highest index that each server has applied or received in a snapshot.
@@ -26,7 +26,7 @@ impl SnapshotBounds {
         SnapshotBounds { highest: vec![0; servers], recorded: false }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, custom: &CustomMessages) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>, custom: &CustomMessages) -> Judged {
         if let EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. } =
             *seen.what
         {

@@ -14,9 +14,9 @@
 use super::rules::STALE_TERM as RULE;
 use super::terms::Terms;
 use super::{Judged, Witness};
-use crate::events::{Content, Seen};
+use crate::events::{Content, EventView};
 
-pub(crate) fn see(seen: &Seen<'_>, terms: &Terms) -> Judged {
+pub(crate) fn see(seen: &EventView<'_>, terms: &Terms) -> Judged {
     let Some(answer) = seen.answer.filter(|answer| answer.sender_lives) else { return Ok(()) };
     let term = match (answer.request, answer.reply) {
         (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => asked.term,

@@ -17,10 +17,10 @@ use super::leader_completeness::LeaderCompleteness;
 use super::log_matching::LogMatching;
 use super::rules::STATE_MACHINE as RULE;
 use super::{Habit, Judged, Warnings, Witness};
-use crate::events::{EventKind, Seen};
+use crate::events::{EventKind, EventView};
 
 pub(crate) fn see(
-    seen: &Seen<'_>,
+    seen: &EventView<'_>,
     log: &LogMatching,
     completeness: &LeaderCompleteness,
     warnings: &Warnings,

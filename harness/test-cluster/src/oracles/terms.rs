@@ -31,7 +31,7 @@
 use super::rules::TERMS as RULE;
 use super::{Habit, Judged, Observed, Warnings, Witness};
 use crate::events::{
-    Answer, AppendEntriesReply, Arrival, Content, EventKind, Number, RequestVoteReply, Seen,
+    Answer, AppendEntriesReply, Arrival, Content, EventKind, EventView, Number, RequestVoteReply,
 };
 
 pub(crate) struct Terms {
@@ -70,7 +70,7 @@ impl Terms {
         floors[..floors.partition_point(|floor| floor.shown.event < event)].last().copied()
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, warnings: &Warnings) -> Judged {
+    pub(crate) fn see(&mut self, seen: &EventView<'_>, warnings: &Warnings) -> Judged {
         match *seen.what {
             EventKind::Start { life, .. } => {
                 let known = &mut self.servers[life.server];
@@ -93,7 +93,7 @@ impl Terms {
         self.answered(seen, answer, warnings)
     }
 
-    fn answered(&mut self, seen: &Seen<'_>, answer: Answer<'_>, warnings: &Warnings) -> Judged {
+    fn answered(&mut self, seen: &EventView<'_>, answer: Answer<'_>, warnings: &Warnings) -> Judged {
         let (term, promised) = match (answer.request, answer.reply) {
             (Content::RequestVote(asked), Content::RequestVoteReply(RequestVoteReply { term, granted })) => {
                 (*term, granted.then_some(asked.term))
@@ -157,7 +157,7 @@ impl Terms {
     }
 
     /// Checks the term of a request. The server had this term when it built the request.
-    fn asked(&mut self, seen: &Seen<'_>, arrival: Arrival<'_>) -> Judged {
+    fn asked(&mut self, seen: &EventView<'_>, arrival: Arrival<'_>) -> Judged {
         let (term, leads) = match arrival.request {
             Content::RequestVote(asked) => (asked.term, false),
             Content::AppendEntries(asked) => (asked.term, true),

@@ -406,7 +406,7 @@ impl Timing {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::script::Script;
+    use crate::script::Script;
 
     /// The verdict on a history of three servers that can reach each other, in the language of [`Script`].
     fn judge(history: &str) -> Judged {

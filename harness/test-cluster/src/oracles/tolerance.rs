@@ -38,7 +38,8 @@ impl Tolerance {
     }
 }
 
-/// Whether runs may continue after a [tolerated violation](suite_protocol::ToleratedViolation). Call this as an observer.
+/// Whether runs may continue after a [tolerated violation](suite_protocol::ToleratedViolation). Call this as an
+/// observer.
 pub(crate) fn is_scored_by_rule() -> bool {
     crate::order::order().scores_by_rule
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::incarnation::{Busy, Call, SLOW, SlowCall};
+use super::incarnation::{Busy, SLOW, ServerCall, SlowCall};
 use super::{Incarnation, Run, threads};
 use crate::limit::Limit;
 use crate::text;
@@ -37,7 +37,7 @@ impl Run {
         let id = self.lives(|lives| {
             lives.calls_made += 1;
             let id = lives.calls_made;
-            let call = Call { id, into, by: thread::current().id(), visits, server, what, since };
+            let call = ServerCall { id, into, by: thread::current().id(), visits, server, what, since };
             incarnation.is_alive().then(|| lives.calls.push(call)).map(|()| id)
         })?;
         let _made = CallMade { run: self, incarnation, id };
@@ -57,7 +57,7 @@ impl Run {
     /// Stops the threads of a life that has ended, like a power cut. First it waits for the harness's own calls into
     /// this life to return: their threads must not wait for ever for a lock that a stopped thread holds.
     pub(crate) fn stop_life(&self, incarnation: &Arc<Incarnation>) {
-        let is_into_it = |call: &&Call| std::ptr::eq(call.into.as_ptr(), Arc::as_ptr(incarnation));
+        let is_into_it = |call: &&ServerCall| std::ptr::eq(call.into.as_ptr(), Arc::as_ptr(incarnation));
         let no_visitor = || {
             let visited = self.lives(|lives| lives.calls.iter().filter(is_into_it).any(|it| it.visits));
             (!visited).then_some(())
@@ -134,7 +134,7 @@ impl Drop for CallMade<'_> {
         let now = self.run.elapsed();
         self.run.lives(|lives| {
             let Some(place) = lives.calls.iter().position(|call| call.id == self.id) else { return };
-            let Call { what, server, since, .. } = lives.calls.remove(place);
+            let ServerCall { what, server, since, .. } = lives.calls.remove(place);
             let took = now.saturating_sub(since);
             // In real time, a call may be slow because the machine is busy.
             if took >= SLOW && labsim::is_simulated() && !self.incarnation.stalls() {

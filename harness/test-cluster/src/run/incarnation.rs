@@ -156,7 +156,7 @@ pub struct Lives {
     /// The lives that a power cut has ended. A thread that remains there is the network's, and `kill` was never called.
     pub(crate) powerless: Vec<std::sync::Weak<Incarnation>>,
     /// The calls into servers' code that have not returned, oldest first.
-    pub calls: Vec<Call>,
+    pub calls: Vec<ServerCall>,
     pub(super) calls_made: u64,
     /// Calls that took long, newest last.
     pub slow: Vec<SlowCall>,
@@ -182,7 +182,7 @@ pub struct Busy {
 
 /// A call of the harness into a server's code.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub struct ServerCall {
     pub(super) id: u64,
     /// The incarnation that is called.
     pub(super) into: Weak<Incarnation>,
@@ -196,7 +196,7 @@ pub struct Call {
     pub since: Duration,
 }
 
-impl Call {
+impl ServerCall {
     /// The message for a call that has not returned within `limit`. It lists the usual causes.
     pub fn overdue(&self, limit: Duration) -> String {
         let why = if self.what == "new()" {
@@ -225,7 +225,7 @@ mod tests {
         for (what, hint) in [("new()", "a thread of its own"), ("start()", "waits for other servers")] {
             let (into, since) = (Weak::new(), Duration::ZERO);
             let by = std::thread::current().id();
-            let call = Call { id: 1, into, by, visits: true, server: 2, what, since };
+            let call = ServerCall { id: 1, into, by, visits: true, server: 2, what, since };
             let text = call.overdue(Duration::from_secs(10));
             assert!(
                 text.starts_with(&format!("{what} of server 2 has not returned within 10s; usual causes: ")),

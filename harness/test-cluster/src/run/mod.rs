@@ -68,7 +68,7 @@ pub use demand::Demand;
 pub use failure::Failure;
 pub use incarnation::Incarnation;
 pub(crate) use incarnation::Lives;
-pub use incarnation::{Busy, Call, SlowCall};
+pub use incarnation::{Busy, ServerCall, SlowCall};
 use log_buffer::{Line, LogBuffer};
 use margins::Shares;
 pub use panics::install_hook;
@@ -110,7 +110,7 @@ pub struct Shared {
     take_over: OnceLock<TakeOver>,
     /// The number of the body's thread. Threads with lower numbers do not belong to the run.
     pub first_thread: OnceLock<u64>,
-    pub progress: Mutex<Status>,
+    pub progress: Mutex<RunProgress>,
     pub phases: Mutex<Vec<Phase>>,
     pub lives: Mutex<Lives>,
     pub attached: Mutex<Attachments>,
@@ -137,7 +137,7 @@ pub struct Shared {
 
 /// The progress of a run, for threads that wait for it.
 #[derive(Default)]
-pub struct Status {
+pub struct RunProgress {
     /// Increases with every change that a waiting thread may be waiting for.
     epoch: u64,
     /// Whether the test has failed or ended. Then no thread waits any longer.
@@ -208,8 +208,8 @@ impl Run {
         StdRng::seed_from_u64(self.shared.seed ^ mixed)
     }
 
-    /// Reads or changes the run's [`Status`]. A crash does not stop a server's thread while it does so.
-    pub fn progress<T>(&self, f: impl FnOnce(&mut Status) -> T) -> T {
+    /// Reads or changes the run's [`RunProgress`]. A crash does not stop a server's thread while it does so.
+    pub fn progress<T>(&self, f: impl FnOnce(&mut RunProgress) -> T) -> T {
         labsim::no_preempt(|| f(&mut self.shared.progress.lock()))
     }
 
@@ -515,7 +515,12 @@ impl Run {
 
     /// Waits for a signal. Returns whether the deadline came first. If the test was taken over, its threads wait here
     /// until the run is over.
-    fn wait_for(&self, signal: &Condvar, progress: &mut MutexGuard<'_, Status>, deadline: Instant) -> bool {
+    fn wait_for(
+        &self,
+        signal: &Condvar,
+        progress: &mut MutexGuard<'_, RunProgress>,
+        deadline: Instant,
+    ) -> bool {
         let is_late = signal.wait_until(progress, deadline).timed_out();
         if !self.is_replaced() {
             return is_late;
@@ -557,8 +562,8 @@ impl Run {
         self.attached(|attached| attached.judges.push(judge));
     }
 
-    /// Leaves evidence for the review that a grader may ask for ([`is_reviewed`](suite_protocol::Order::is_reviewed)). Call it only
-    /// once.
+    /// Leaves evidence for the review that a grader may ask for ([`is_reviewed`](suite_protocol::Order::is_reviewed)).
+    /// Call it only once.
     pub fn leave_evidence(&self, evidence: Vec<u8>) {
         self.attached(|attached| attached.evidence = evidence);
     }
@@ -585,7 +590,7 @@ impl Run {
     }
 
     /// Ends the run, and with it every wait.
-    pub fn end(&self, progress: &mut Status) {
+    pub fn end(&self, progress: &mut RunProgress) {
         progress.over = true;
         labsim::observe(|| self.shared.events.lock().close());
         self.shared.changed.notify_all();

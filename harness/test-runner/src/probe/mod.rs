@@ -2,8 +2,8 @@
 //!
 //! All machines of a run share one process. So a `static` or a real file can carry a value from one machine to another,
 //! or across a crash, and every answer is right although the work was not done. This is a property of the solution, and
-//! not of one run. It is therefore examined once, in a [preflight](crate::process::Test::preflight), and the finding fails
-//! every run of the lab.
+//! not of one run. It is therefore examined once, in a [preflight](crate::process::Test::preflight), and the finding
+//! fails every run of the lab.
 //!
 //! | file | content |
 //! |---|---|

@@ -12,8 +12,8 @@ use labsim::process::terminal::{interrupts_line_of_test, show};
 use labsim::process::{NOT_JUDGED, at_exit};
 use suite_protocol::{FailureSummary, Notes};
 
-use super::failure::Failure;
-use super::kinds::{self, Kind};
+use super::failed_test::FailedTest;
+use super::kinds::{self, FailureKind};
 use super::unchecked::{Remedy, Unchecked};
 
 /// Whether a process can always print after the last line of the test harness. On Windows, it can only if all tests
@@ -29,7 +29,7 @@ const LINE_MAX: usize = 240;
 
 /// The facts that the tests have left for the end.
 struct Collected {
-    failures: Vec<Failure>,
+    failures: Vec<FailedTest>,
     /// Notes that matter only to a solution that passes.
     notes: Vec<String>,
     /// `None` in virtual time.
@@ -102,7 +102,7 @@ pub(super) fn is_new_symptom(summary: &FailureSummary) -> bool {
 
 /// Keeps a failure for the end. Announces it if it is the first, or the first with a location. Blocks while it repeats
 /// the run for that.
-pub(super) fn add_failure(failure: Failure) {
+pub(super) fn add_failure(failure: FailedTest) {
     if is_new_symptom(failure.summary()) && collected().announced < Announced::WithLocation {
         // Examine a copy: the reports at the end must not depend on which test failed first.
         let mut first = failure.clone();
@@ -112,7 +112,7 @@ pub(super) fn add_failure(failure: Failure) {
     collected().failures.push(failure);
 }
 
-fn announce(failure: &Failure) {
+fn announce(failure: &FailedTest) {
     let has_location = !failure.summary().places.is_empty();
     let announced = if has_location { Announced::WithLocation } else { Announced::WithoutLocation };
     let mut collected = collected();
@@ -130,7 +130,7 @@ fn announce(failure: &Failure) {
 }
 
 /// The test, the summary and the location.
-fn outline(failure: &Failure) -> String {
+fn outline(failure: &FailedTest) -> String {
     let summary = failure.summary();
     let place = summary.places.first().map_or_else(String::new, |(_, place)| format!("  {place}\n"));
     format!("{} FAILED: {}\n{place}", failure.short_name(), headline(summary))
@@ -170,9 +170,9 @@ extern "C" fn close() {
     }
 }
 
-fn show_reports(failures: Vec<Failure>) {
-    let mut kinds = kinds::of(failures, Failure::examine);
-    kinds::lead_with_clearest(&mut kinds, Failure::search);
+fn show_reports(failures: Vec<FailedTest>) {
+    let mut kinds = kinds::of(failures, FailedTest::examine);
+    kinds::lead_with_clearest(&mut kinds, FailedTest::search);
     kinds[0].example.write_report();
     write_bookmark(kinds[0].example.summary());
     // An error cannot be reported anywhere.
@@ -181,8 +181,8 @@ fn show_reports(failures: Vec<Failure>) {
 }
 
 /// The last lines of the output. `kinds` begins with the most useful one.
-fn text(kinds: &[Kind]) -> String {
-    let Kind { example, tests, .. } = &kinds[0];
+fn text(kinds: &[FailureKind]) -> String {
+    let FailureKind { example, tests, .. } = &kinds[0];
     let all_tests = kinds.iter().map(|kind| kind.tests).sum();
     let heading = if all_tests == 1 {
         format!("{}: FAILED with seed {}", example.test, example.seed)
@@ -196,14 +196,14 @@ fn text(kinds: &[Kind]) -> String {
 }
 
 /// The lines for all kinds but the first, so that every failed test is counted somewhere.
-fn other_kinds(kinds: &[Kind]) -> String {
+fn other_kinds(kinds: &[FailureKind]) -> String {
     let mut text = String::new();
     let (named, rest) = kinds.split_at(kinds.len().min(LISTED_MAX));
     if !rest.is_empty() {
         let tests = rest.iter().map(|kind| kind.tests).sum();
         let _ = writeln!(text, "{}, in {}", counted(rest.len(), "more kind"), counted(tests, "test"));
     }
-    for (position, Kind { example, tests, .. }) in named.iter().enumerate().skip(1).rev() {
+    for (position, FailureKind { example, tests, .. }) in named.iter().enumerate().skip(1).rev() {
         let (tests, name) = (counted(*tests, "test"), example.short_name());
         let _ = writeln!(text, "kind {}, in {tests}: {name}: {}", position + 1, headline(example.summary()));
     }
@@ -211,7 +211,7 @@ fn other_kinds(kinds: &[Kind]) -> String {
 }
 
 /// The end of a run's output with a heading, unless it is empty.
-fn output_of(failure: &Failure) -> String {
+fn output_of(failure: &FailedTest) -> String {
     match end_of(&failure.output).as_str() {
         "" => String::new(),
         end => format!("---- output of {}, seed {} ----\n{end}\n", failure.short_name(), failure.seed),
@@ -245,7 +245,7 @@ mod tests {
     use super::*;
     use crate::process::kinds::tests::{failure, with_root};
 
-    fn closing(failures: Vec<Failure>) -> String {
+    fn closing(failures: Vec<FailedTest>) -> String {
         text(&kinds::of(failures, |_| {}))
     }
 

@@ -7,7 +7,7 @@
 
 use std::cmp::Reverse;
 
-use super::failure::Failure;
+use super::failed_test::FailedTest;
 
 /// For how many kinds a counterexample may be sought. The user waits for each search.
 const SEARCHED_MAX: usize = 3;
@@ -22,9 +22,9 @@ pub(super) enum Search {
 
 /// Failures that are reported once.
 #[derive(Debug)]
-pub(super) struct Kind {
+pub(super) struct FailureKind {
     /// The shortest of the runs about which most is known.
-    pub(super) example: Failure,
+    pub(super) example: FailedTest,
     /// The number of failed tests.
     pub(super) tests: usize,
     /// The symptoms of these tests, and those that their diagnoses explain.
@@ -46,9 +46,12 @@ enum Rank {
 /// The kinds of these failures, the most useful first. `examine` completes the summary of one failure. It is called
 /// at most once for each symptom, because it repeats the run. A long run is left as it is if a shorter one has already
 /// shown a mistake, because the user would wait for it.
-pub(super) fn of(mut failures: Vec<Failure>, mut examine: impl FnMut(&mut Failure)) -> Vec<Kind> {
+pub(super) fn of(
+    mut failures: Vec<FailedTest>,
+    mut examine: impl FnMut(&mut FailedTest),
+) -> Vec<FailureKind> {
     failures.sort_by(|one, other| one.length().cmp(&other.length()));
-    let mut symptoms = merge(failures.into_iter().map(Kind::new), Kind::has_same_symptom);
+    let mut symptoms = merge(failures.into_iter().map(FailureKind::new), FailureKind::has_same_symptom);
     let mut has_root = false;
     for kind in &mut symptoms {
         if !(has_root && kind.example.is_long() && !kind.example.summary().is_root) {
@@ -58,15 +61,18 @@ pub(super) fn of(mut failures: Vec<Failure>, mut examine: impl FnMut(&mut Failur
         kind.note_symptoms();
     }
     // The sort is stable, so the shortest run still comes first within each rank.
-    symptoms.sort_by_key(Kind::rank);
-    let mut kinds = merge(symptoms.into_iter(), Kind::includes);
+    symptoms.sort_by_key(FailureKind::rank);
+    let mut kinds = merge(symptoms.into_iter(), FailureKind::includes);
     kinds.sort_by_key(|kind| (kind.rank(), Reverse(kind.tests)));
     kinds
 }
 
 /// Moves a kind with a counterexample to the front, unless the first one has a cause. `search` looks for the
 /// counterexample of one failure, and returns `None` if it is not of a sort that can have one.
-pub(super) fn lead_with_clearest(kinds: &mut [Kind], mut search: impl FnMut(&mut Failure) -> Option<Search>) {
+pub(super) fn lead_with_clearest(
+    kinds: &mut [FailureKind],
+    mut search: impl FnMut(&mut FailedTest) -> Option<Search>,
+) {
     for position in 0..kinds.len().min(SEARCHED_MAX) {
         match search(&mut kinds[position].example) {
             Some(Search::SameFailure) => return kinds[..=position].rotate_right(1),
@@ -79,8 +85,11 @@ pub(super) fn lead_with_clearest(kinds: &mut [Kind], mut search: impl FnMut(&mut
 }
 
 /// Adds each kind to the first earlier one to which it `belongs`.
-fn merge(all: impl Iterator<Item = Kind>, belongs: fn(&Kind, &Kind) -> bool) -> Vec<Kind> {
-    let mut merged: Vec<Kind> = Vec::new();
+fn merge(
+    all: impl Iterator<Item = FailureKind>,
+    belongs: fn(&FailureKind, &FailureKind) -> bool,
+) -> Vec<FailureKind> {
+    let mut merged: Vec<FailureKind> = Vec::new();
     for kind in all {
         match merged.iter_mut().find(|earlier| belongs(earlier, &kind)) {
             Some(earlier) => {
@@ -93,9 +102,9 @@ fn merge(all: impl Iterator<Item = Kind>, belongs: fn(&Kind, &Kind) -> bool) -> 
     merged
 }
 
-impl Kind {
-    fn new(example: Failure) -> Kind {
-        let mut kind = Kind { example, tests: 1, symptoms: Vec::new() };
+impl FailureKind {
+    fn new(example: FailedTest) -> FailureKind {
+        let mut kind = FailureKind { example, tests: 1, symptoms: Vec::new() };
         kind.note_symptoms();
         kind
     }
@@ -106,12 +115,12 @@ impl Kind {
         self.symptoms.extend(summary.explains.clone());
     }
 
-    fn has_same_symptom(&self, other: &Kind) -> bool {
+    fn has_same_symptom(&self, other: &FailureKind) -> bool {
         self.example.summary().symptom == other.example.summary().symptom
     }
 
     /// Whether `other` has the same location, or a symptom that this kind has or explains.
-    fn includes(&self, other: &Kind) -> bool {
+    fn includes(&self, other: &FailureKind) -> bool {
         let (own, other) = (self.example.summary(), other.example.summary());
         own.has_location_of(other) || self.symptoms.contains(&other.symptom)
     }
@@ -136,7 +145,12 @@ pub(super) mod tests {
     use suite_protocol::FailureSummary;
 
     /// The failure of a run with this many switches. An empty `function` stands for no location.
-    pub(in crate::process) fn failure(test: &str, switches: u64, symptom: &str, function: &str) -> Failure {
+    pub(in crate::process) fn failure(
+        test: &str,
+        switches: u64,
+        symptom: &str,
+        function: &str,
+    ) -> FailedTest {
         let places = [function].into_iter().filter(|function| !function.is_empty());
         let summary = FailureSummary {
             symptom: symptom.into(),
@@ -145,11 +159,11 @@ pub(super) mod tests {
             next: Some(format!("explain {test}")),
             ..FailureSummary::default()
         };
-        Failure::invented(test, switches, summary)
+        FailedTest::invented(test, switches, summary)
     }
 
     /// Gives a failure a first wrong action as its diagnosis.
-    pub(in crate::process) fn with_root(mut failure: Failure, root: &str) -> Failure {
+    pub(in crate::process) fn with_root(mut failure: FailedTest, root: &str) -> FailedTest {
         let summary = failure.summary_mut();
         summary.explains = Some(std::mem::replace(&mut summary.symptom, root.into()));
         summary.is_root = true;
@@ -157,8 +171,8 @@ pub(super) mod tests {
     }
 
     /// The example and the number of tests of each kind, which must be the same in each rotation and its reverse.
-    fn kinds(mut failures: Vec<Failure>) -> Vec<(String, usize)> {
-        let once = |failures: &[Failure]| -> Vec<(String, usize)> {
+    fn kinds(mut failures: Vec<FailedTest>) -> Vec<(String, usize)> {
+        let once = |failures: &[FailedTest]| -> Vec<(String, usize)> {
             of(failures.to_vec(), |_| {}).into_iter().map(|kind| (kind.example.test, kind.tests)).collect()
         };
         let first = once(&failures);
@@ -237,7 +251,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_long_run_is_repeated_only_if_no_mistake_is_known() {
-        let examined = |failures: Vec<Failure>| {
+        let examined = |failures: Vec<FailedTest>| {
             let mut tests = Vec::new();
             of(failures, |failure| tests.push(failure.test.clone()));
             tests

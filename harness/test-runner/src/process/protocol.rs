@@ -3,8 +3,8 @@
 //! This process never runs the code under test. The output of that code is only in the messages, so a grader need not
 //! trust anything on standard output.
 //!
-//! A run that passes may leave evidence for a [`Review`] in this process: a second check of the recorded events, by code
-//! that never shared a process with the code under test. Only the grader orders it, because it takes time.
+//! A run that passes may leave evidence for a [`Review`] in this process: a second check of the recorded events, by
+//! code that never shared a process with the code under test. Only the grader orders it, because it takes time.
 //!
 //! The code under test cannot reach the channel: the child has a different standard input, and a socket
 //! cannot be opened again by its name under `/proc`, as a pipe can. The code cannot read the memory of this

@@ -10,7 +10,7 @@ use suite_protocol::{Notes, Platform, Warning, WarningKind};
 use test_cluster::order::platform;
 
 use super::closing;
-use super::failure::Failure;
+use super::failed_test::FailedTest;
 use super::runs::{Ran, Runs};
 use super::unchecked::Remedy;
 
@@ -136,7 +136,7 @@ fn report_failure(runs: &Runs, ran: &mut Ran, reports: Reports) -> String {
         (&runs.children.test, ran.outcome.seed, std::mem::take(&mut ran.outcome.output));
     // Two mistakes may have the same symptom, until a repetition tells them apart. A root already names its mistake.
     runs.repeat(ran, |summary| summary.is_provisional && !summary.is_root);
-    let mut failure = Failure::new(runs.clone(), ran.clone());
+    let mut failure = FailedTest::new(runs.clone(), ran.clone());
     // A user who asks for output gets all of it, from every test.
     let wants_output = reports == Reports::All || !is_captured() || std::env::var_os("LAB_LOG").is_some();
     if wants_output {

@@ -9,7 +9,7 @@ use test_cluster::style::Style;
 
 use crate::oracles::rules;
 use crate::rule::Violation;
-use crate::run::{Call, Failure, Limits, Over, Run, set_active, threads};
+use crate::run::{Failure, Limits, Over, Run, ServerCall, set_active, threads};
 
 /// How long a failed test's body may take to unwind, and its servers to be killed. After that they are abandoned.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
@@ -127,7 +127,7 @@ fn wait_for_end(run: &Run) -> bool {
 }
 
 /// The violation if a limit has been exceeded.
-fn limit_passed(limits: Limits, overdue_call: Option<&Call>, now: Duration) -> Option<Violation> {
+fn limit_passed(limits: Limits, overdue_call: Option<&ServerCall>, now: Duration) -> Option<Violation> {
     if let Some(call) = overdue_call {
         return Some(rules::CALLS_RETURN.broken(call.overdue(limits.call)).server(call.server));
     }

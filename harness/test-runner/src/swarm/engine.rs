@@ -10,7 +10,7 @@ use rand::seq::IndexedRandom;
 
 use crate::swarm::clients::{Clients, Operation};
 use crate::swarm::fault::Fault;
-use crate::swarm::links::Message;
+use crate::swarm::links::PassingMessage;
 use crate::swarm::mix::{Feature, Mix};
 use crate::swarm::nemesis::Nemesis;
 use crate::swarm::replicas::{CATCH_UP, ELECTIONS, elect};
@@ -158,7 +158,7 @@ impl<'a, N: Node> Swarm<'a, N> {
     }
 
     /// Strikes a party of the `trigger`. Without one, it strikes a leader as often as it strikes any server.
-    fn strike(&mut self, trigger: Option<Message>, storm: Duration) {
+    fn strike(&mut self, trigger: Option<PassingMessage>, storm: Duration) {
         let Some(&fault) = self.mix.choose(&self.faults, |fault| fault.name(), &mut self.random) else {
             return;
         };

@@ -25,7 +25,7 @@ pub(crate) struct Class {
 
 /// A message without its content. A party is `None` if it is a client.
 #[derive(Clone, Copy)]
-pub(crate) struct Message {
+pub(crate) struct PassingMessage {
     pub(crate) class: Class,
     pub(crate) from: Option<usize>,
     pub(crate) to: Option<usize>,
@@ -44,7 +44,7 @@ struct State {
     random: StdRng,
     /// The classes that have occurred, each with the time from which it may trigger a fault.
     classes: BTreeMap<Class, Duration>,
-    trigger: Option<Message>,
+    trigger: Option<PassingMessage>,
     calls: Option<Calls>,
 }
 
@@ -65,11 +65,12 @@ impl Links {
         self: &Arc<Self>,
         priority: Priority,
         name: &str,
-        decide: impl Fn(Message, &mut StdRng) -> Option<Fate> + Send + Sync + 'static,
+        decide: impl Fn(PassingMessage, &mut StdRng) -> Option<Fate> + Send + Sync + 'static,
     ) -> RuleId {
         let links = self.clone();
-        self.rules
-            .add(priority, name, move |it| links.with(|state| decide(Message::of(it), &mut state.random)))
+        self.rules.add(priority, name, move |it| {
+            links.with(|state| decide(PassingMessage::of(it), &mut state.random))
+        })
     }
 
     /// One of the classes that have occurred. Rare ones are as likely as heartbeats.
@@ -82,7 +83,7 @@ impl Links {
         self.take_trigger();
         let links = self.clone();
         self.rules.add(Priority::Low, "faults strike as messages are sent", move |envelope| {
-            let (run, message) = (&links.run, Message::of(envelope));
+            let (run, message) = (&links.run, PassingMessage::of(envelope));
             links.with(|state| {
                 state.triggers(message.class, run.elapsed(), gap).then_some(())?;
                 state.trigger = Some(message);
@@ -94,7 +95,7 @@ impl Links {
     }
 
     /// The message at which a fault should strike now, if there is one.
-    pub(crate) fn take_trigger(&self) -> Option<Message> {
+    pub(crate) fn take_trigger(&self) -> Option<PassingMessage> {
         self.with(|state| state.trigger.take())
     }
 
@@ -124,7 +125,7 @@ impl Observer for Links {
         if event.step != Step::Delivered {
             return;
         }
-        let message = Message::of(&event.envelope);
+        let message = PassingMessage::of(&event.envelope);
         self.with(|state| {
             state.classes.entry(message.class).or_default();
             if let Some(calls) = state.calls.as_mut().filter(|_| message.class.is_request) {
@@ -134,11 +135,15 @@ impl Observer for Links {
     }
 }
 
-impl Message {
-    pub(crate) fn of(envelope: &Envelope<'_>) -> Message {
+impl PassingMessage {
+    pub(crate) fn of(envelope: &Envelope<'_>) -> PassingMessage {
         let (service, method) = (envelope.method.service, envelope.method.method);
         let [from, to] = [envelope.from, envelope.to].map(|name| Endpoint::of(name).server());
-        Message { class: Class { service, method, is_request: envelope.kind == Kind::Request }, from, to }
+        PassingMessage {
+            class: Class { service, method, is_request: envelope.kind == Kind::Request },
+            from,
+            to,
+        }
     }
 
     /// Whether the sender is one of these servers, and whether the receiver is.

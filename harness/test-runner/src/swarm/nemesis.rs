@@ -11,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 
 use crate::swarm::fault::Fault;
-use crate::swarm::links::{LOST, Links, Message};
+use crate::swarm::links::{LOST, Links, PassingMessage};
 use crate::swarm::mix::Mix;
 
 /// The end of a fault that lasts until the nemesis heals the cluster.
@@ -49,14 +49,14 @@ enum Effect {
 }
 
 /// Returns the fate of the messages to which it applies.
-type Filter = Arc<dyn Fn(Message, &mut StdRng) -> Option<Fate> + Send + Sync>;
+type Filter = Arc<dyn Fn(PassingMessage, &mut StdRng) -> Option<Fate> + Send + Sync>;
 
 /// Gives `fate` to the messages that `selects` accepts.
-fn filter(fate: Fate, selects: impl Fn(Message) -> bool + Send + Sync + 'static) -> Effect {
+fn filter(fate: Fate, selects: impl Fn(PassingMessage) -> bool + Send + Sync + 'static) -> Effect {
     Effect::Messages(Priority::Normal, Arc::new(move |message, _| selects(message).then_some(fate)))
 }
 
-fn crosses(message: Message, side: &[usize]) -> bool {
+fn crosses(message: PassingMessage, side: &[usize]) -> bool {
     let [from, to] = message.ends_in(side);
     from != to
 }
@@ -134,7 +134,7 @@ impl<'a, N: Node> Nemesis<'a, N> {
             }
             Fault::LateKind => {
                 let Some(class) = self.links.random_class() else { return };
-                let delay = move |it: Message, random: &mut StdRng| {
+                let delay = move |it: PassingMessage, random: &mut StdRng| {
                     let is_late = it.class == class && random.random();
                     is_late.then(|| Fate::Delay(random.random_range(Duration::ZERO..=length)))
                 };
@@ -145,8 +145,9 @@ impl<'a, N: Node> Nemesis<'a, N> {
                 )
             }
             Fault::Copies | Fault::ClientCopies => {
-                let is_copied =
-                    move |it: Message| it.class.is_request && it.from.is_some() == (fault == Fault::Copies);
+                let is_copied = move |it: PassingMessage| {
+                    it.class.is_request && it.from.is_some() == (fault == Fault::Copies)
+                };
                 let keep = move |it, random: &mut StdRng| {
                     (is_copied(it) && random.random_ratio(1, 3)).then_some(Fate::Keep)
                 };

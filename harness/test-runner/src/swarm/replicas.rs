@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{Cluster, Node, Run, rules};
 use labrpc::Priority;
 
-use crate::swarm::links::{LOST, Message};
+use crate::swarm::links::{LOST, PassingMessage};
 
 /// The error of the other servers' clocks during an election, in parts per million: a quarter of the normal
 /// speed.
@@ -66,7 +66,7 @@ pub(crate) fn elect<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, server
     let others = Vec::from_iter(members.iter().copied().filter(|&other| other != server));
     let rules = cluster.network().rules();
     rules.add(Priority::High, format!("only server {server} can call its group"), move |envelope| {
-        let message = Message::of(envelope);
+        let message = PassingMessage::of(envelope);
         let is_muted = message.from != Some(server) && message.ends_in(&members) == [true; 2];
         (message.class.is_request && is_muted).then_some(LOST)
     });

@@ -11,9 +11,9 @@ use suite_protocol::narration::clerk_letter;
 use test_cluster::style::Style;
 use test_cluster::wording::operation_text;
 
-use crate::events::script::{self, Script, value};
 use crate::events::{Endpoint, Event, EventKind};
 use crate::runner::tests::{alone, report_of};
+use crate::script::{self, Script, value};
 use crate::{Rule, Run, Subject, Violation, rules, seconds, table};
 
 /// Height of a terminal, in lines.

@@ -1,4 +1,4 @@
-//! [`Life`]: the way of one request, in about ten lines.
+//! [`RequestTrace`]: the way of one request, in about ten lines.
 
 use labrpc::CallId;
 use test_cluster::events::{EventKind, Number, Outcome};
@@ -17,7 +17,7 @@ use crate::sort;
 const ATTEMPTS: usize = 3;
 
 #[derive(Clone, Default)]
-pub(crate) struct Life {
+pub(crate) struct RequestTrace {
     rows: Vec<(Moment, String)>,
     /// The events that the timeline marks: the messages with the entries, and the rows that show the bug.
     pub(crate) marks: Vec<Number>,
@@ -27,10 +27,10 @@ pub(crate) struct Life {
     pub(crate) calls: Vec<CallId>,
 }
 
-impl Life {
+impl RequestTrace {
     /// The way of an operation.
-    pub(crate) fn of(followed: &Followed<'_, '_>, requests: &Requests<'_>) -> Life {
-        let (mut life, operation) = (Life::default(), followed.operation);
+    pub(crate) fn of(followed: &Followed<'_, '_>, requests: &Requests<'_>) -> RequestTrace {
+        let (mut life, operation) = (RequestTrace::default(), followed.operation);
         life.rows.push((operation.asked, format!("{operation} begins")));
         let accepted = operation.last_heard();
         let matters = |attempt: &&Exchange<'_>| {

@@ -6,7 +6,7 @@ use test_cluster::oracles::rules::{self, is_of_safety};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Ingredients, Layer, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Origin};
-use crate::findings::steps::step::Message;
+use test_cluster::events::ServerMessage;
 
 pub(crate) const DECISION: Finder = Finder {
     name: "decision::decision",
@@ -67,8 +67,8 @@ fn output_in<'a>(event: &'a Event, server: usize, case: &Case<'a>) -> Option<&'a
         EventKind::Message(message) => case.events.kept().rev().find(|earlier| {
             earlier.number <= event.number
                 && earlier.seen().sent.is_some_and(|(from, ..)| from.server == server)
-                && Message::of(earlier).is_some_and(|sent| {
-                    (sent.step.call, sent.step.is_reply) == (message.call, message.is_reply)
+                && ServerMessage::of(earlier).is_some_and(|sent| {
+                    (sent.message.call, sent.message.is_reply) == (message.call, message.is_reply)
                 })
         }),
         _ => None,

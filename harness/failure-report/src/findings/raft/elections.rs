@@ -41,7 +41,7 @@ fn one_by_one(case: &Case<'_>) -> Option<Finding> {
         );
         let found =
             Finding::cause(text).with_note("rule of section 5.2: a candidate asks all servers in parallel");
-        Some(found.shown_in(election.server, case.origin(Origin::Call, election.begun.number)))
+        Some(found.shown_in(election.server, case.origin(Origin::Rpc, election.begun.number)))
     })
 }
 

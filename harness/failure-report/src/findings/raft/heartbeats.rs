@@ -30,7 +30,7 @@ fn custom_call(case: &Case<'_>) -> Option<Finding> {
         message.method
     );
     let finding =
-        Finding::new(Kind::WrongStep, CUSTOM_CALL.name, Some(leader), text, Origin::Call(event.clone()));
+        Finding::new(Kind::WrongStep, CUSTOM_CALL.name, Some(leader), text, Origin::Rpc(event.clone()));
     let rule = "rule heartbeats: the tests recognise only an AppendEntries as a heartbeat, as in the paper";
     Some(finding.with_note(rule).taught_by(&rules::HEARTBEATS))
 }

@@ -11,7 +11,7 @@ use test_cluster::events::cluster_state::{ClusterState, Role};
 use test_cluster::events::{Content, Event, EventKind, Transition, Values};
 use test_cluster::text::{count, seconds};
 
-use crate::facts::history::{Call, Election, History, Moment, Reign};
+use crate::facts::history::{Election, History, Moment, Reign, Rpc};
 use crate::facts::variable::{Variable, before_and_after};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Ingredients, Layer, Rank, Seeks, When};
@@ -116,11 +116,10 @@ impl<'a> Chain<'a> {
     }
 
     /// A leader's RPCs in its term, to one follower or to all.
-    fn calls(&self, leader: usize, to: Option<usize>) -> Vec<&'a Call<'a>> {
+    fn calls(&self, leader: usize, to: Option<usize>) -> Vec<&'a Rpc<'a>> {
         let term = Some(self.then.servers[leader].is.term);
-        let is_its = |it: &&Call<'_>| {
-            it.from == leader && to.is_none_or(|to| to == it.to) && it.request.term() == term
-        };
+        let is_its =
+            |it: &&Rpc<'_>| it.from == leader && to.is_none_or(|to| to == it.to) && it.request.term() == term;
         self.history.calls.iter().filter(is_its).filter(|it| last_index(it).is_some()).collect()
     }
 
@@ -153,7 +152,7 @@ impl<'a> Chain<'a> {
         if reigns.iter().any(replaces_it) {
             return None;
         }
-        let is_vote = |call: &Call<'_>| {
+        let is_vote = |call: &Rpc<'_>| {
             call.from == server
                 && call
                     .asked_vote()
@@ -195,7 +194,7 @@ impl<'a> Chain<'a> {
             let text = format!("server {server} {did} term {term}, but sent no AppendEntries in it");
             return self.missing(Link::Sent, server, self.origin(Origin::Handler, last_vote), text);
         }
-        let call_site = self.origin(Origin::Call, Some(begun));
+        let call_site = self.origin(Origin::Rpc, Some(begun));
         if let Some(other) = candidacy.voters.iter().find(|voter| asked.iter().all(|(to, _)| to != *voter)) {
             return no_leader(call_site, &format!("and never asked server {other} for its vote"));
         }
@@ -261,7 +260,7 @@ impl<'a> Chain<'a> {
             };
             return self.missing(Link::Accepted, leader, origin, text);
         }
-        let is_offered = |it: &&Call<'_>| it.sent.at >= self.due && last_index(it) > Some(matched);
+        let is_offered = |it: &&Rpc<'_>| it.sent.at >= self.due && last_index(it) > Some(matched);
         // A leader need not send entries to a follower that does not answer.
         let is_answering = calls.iter().any(|it| it.sent.at >= self.due && it.heard.is_some());
         let latest = calls
@@ -376,7 +375,7 @@ impl<'a> Chain<'a> {
         let origin = passes(Variable::Applied, |it| it.last_applied)
             .or_else(|| passes(Variable::Commit, |it| it.commit_index));
         let told = || {
-            let tells = |it: &&Call<'_>| match it.appended() {
+            let tells = |it: &&Rpc<'_>| match it.appended() {
                 Some((asked, reply)) if reply.success && asked.last_index() > applied => {
                     it.from == server || it.to == server && asked.leader_commit > applied
                 }
@@ -428,7 +427,7 @@ impl<'a> Chain<'a> {
 }
 
 /// The last index that a leader's message covers.
-fn last_index(call: &Call<'_>) -> Option<u64> {
+fn last_index(call: &Rpc<'_>) -> Option<u64> {
     match call.request {
         Content::AppendEntries(it) => Some(it.last_index()),
         Content::InstallSnapshot(it) => Some(it.last_included_index),

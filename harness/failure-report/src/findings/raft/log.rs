@@ -4,7 +4,7 @@ use test_cluster::events::{AppendEntries, Content, EventKind};
 use test_cluster::oracles::rules;
 
 use crate::facts::action::Action;
-use crate::facts::history::Call;
+use crate::facts::history::Rpc;
 use crate::facts::lost_entry::damage;
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Ingredients, Layer, Rank, Seeks, When};
@@ -59,7 +59,7 @@ pub(crate) const LOST_AFTER_ANSWER: Finder = Finder {
 fn lost_after_answer(case: &Case<'_>) -> Option<Finding> {
     let (server, index) = (*case.violation.servers.first()?, case.violation.index?);
     let accepted =
-        |call: &&Call<'_>| call.to == server && call.appended().is_some_and(|(_, reply)| reply.success);
+        |call: &&Rpc<'_>| call.to == server && call.appended().is_some_and(|(_, reply)| reply.success);
     let newest = case.history.calls.iter().filter(accepted).filter_map(|call| call.request.term()).max()?;
     // Each reply to that leader that accepts a message, including those to copies.
     let answers = case.history.events.iter().filter_map(|event| {
@@ -78,7 +78,7 @@ fn lost_after_answer(case: &Case<'_>) -> Option<Finding> {
     }
     // Handlers run side by side, so a message that got its reply before the acknowledgement may have taken effect after
     // it.
-    let acknowledges = |call: &&Call<'_>| call.appended().is_some_and(|(its, _)| std::ptr::eq(its, sent));
+    let acknowledges = |call: &&Rpc<'_>| call.appended().is_some_and(|(its, _)| std::ptr::eq(its, sent));
     let came = case.history.calls.iter().filter(accepted).rfind(acknowledges).and_then(|call| call.arrived);
     let came = came.map_or(since, |came| came.number);
     let (answered, late) =

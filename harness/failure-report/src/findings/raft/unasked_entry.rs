@@ -61,7 +61,7 @@ fn find(events: &Events) -> Option<Violation> {
 mod tests {
     use std::time::Duration;
 
-    use test_cluster::events::script::Script;
+    use crate::script::Script;
     use test_cluster::oracles::rules::COMMIT;
 
     use super::*;

@@ -11,7 +11,7 @@ use crate::facts::requests::Requests;
 use crate::facts::requests::exchange::Exchange;
 use crate::facts::requests::id::Id;
 use crate::facts::requests::key::{Followed, Key};
-use crate::facts::requests::life::Life;
+use crate::facts::requests::life::RequestTrace;
 use crate::facts::requests::messages::stated_outcome;
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
@@ -85,7 +85,7 @@ pub(super) fn answered_early(
         "{operation} took {} from {server} as its result, which was sent {although}",
         accepted.reply_text()
     );
-    let mut life = Life::of(followed, requests);
+    let mut life = RequestTrace::of(followed, requests);
     life.marks.push(reply.number);
     let owner = Owner::waiter(accepted, reply.number);
     Some(OWN_COMMAND.broken(reply.number, text, owner, life))
@@ -113,7 +113,7 @@ pub(super) fn without_result(followed: &Followed<'_, '_>, requests: &Requests<'_
             after(&format!("although the last one got {}, as an earlier one did", accepted.reply?.text(None)))
         }
     };
-    let mut life = Life::of(followed, requests);
+    let mut life = RequestTrace::of(followed, requests);
     life.marks.push(returned);
     Some(AWAITS_RESULT.broken(returned, text, Owner::result(operation, returned), life))
 }
@@ -127,7 +127,7 @@ pub(super) fn shared_id<'a>(
     let id = Id::of(attempt, write.operation).filter(|id| id.can_identify() && requests.needs_ids())?;
     let other = requests.with_same_id(&id, write.operation)?;
     let text = format!("{} was sent with the same id as {other}", write.operation);
-    let mut life = Life::of(write, requests);
+    let mut life = RequestTrace::of(write, requests);
     let its = other.last_heard().or(other.attempts.first())?;
     life.add(its.request.moment, format!("{} sends {}", machine_name(other.client), its.request_text(None)));
     let is_own = other.client == write.operation.client;
@@ -188,7 +188,7 @@ fn doubt_ignored(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
             }
         })?;
         let text = format!("{operation} reported a wrong version, although an earlier attempt {doubt}");
-        let mut life = Life::of(put, requests);
+        let mut life = RequestTrace::of(put, requests);
         life.marks.push(returned);
         Some(KNOWS_DOUBT.broken(returned, text, Owner::result(operation, returned), life))
     })
@@ -221,7 +221,7 @@ fn result_changed(followed: &Followed<'_, '_>, requests: &Requests<'_>) -> Optio
     let (result, which) = (requests.result_text(operation)?, if is_repeated { "last" } else { "only" });
     let text =
         format!("{operation} returned `{result}`, although its {which} attempt got {}", reply.text(None));
-    let mut life = Life::of(followed, requests);
+    let mut life = RequestTrace::of(followed, requests);
     life.marks.push(returned);
     Some(PASSES_RESULT.broken(returned, text, Owner::result(operation, returned), life))
 }

@@ -5,7 +5,7 @@ use test_cluster::oracles::rules;
 use test_cluster::rule::Rule;
 
 use super::owners::Owner;
-use crate::facts::requests::life::Life;
+use crate::facts::requests::life::RequestTrace;
 use crate::findings::finding::{Finding, Kind};
 
 pub(super) struct Demand {
@@ -123,7 +123,7 @@ pub(super) const WHOLE_SHARD: Demand = Demand {
 
 impl Demand {
     /// The finding that this demand was broken at an event. `text` says how.
-    pub(super) fn broken(&self, event: Number, text: String, owner: Owner, life: Life) -> Finding {
+    pub(super) fn broken(&self, event: Number, text: String, owner: Owner, life: RequestTrace) -> Finding {
         let finding = Finding::new(Kind::WrongStep, self.name, owner.server, text, owner.origin);
         let finding = finding.with_note(&format!("rule: {}", self.says)).taught_by(self.taught_by);
         let evidence = life.lines();

@@ -6,7 +6,7 @@ use super::owners::Owner;
 use super::{Inquiry, safety};
 use crate::facts::requests::exchange::Exchange;
 use crate::facts::requests::key::{Followed, Key};
-use crate::facts::requests::life::Life;
+use crate::facts::requests::life::RequestTrace;
 use crate::facts::requests::logs::Entry;
 use crate::facts::requests::{Operation, Requests, server_of};
 use crate::findings::case::{Case, OFTEN, PATIENCE, RECENT, SETTLED};
@@ -29,7 +29,8 @@ fn statement(inquiry: &Inquiry<'_, '_>, followed: &Followed<'_, '_>) -> Option<F
         Some(attempt) => at_leader(inquiry, followed, attempt)?,
         None => astray(operation, requests).map(|(text, owner)| (Link::Asked, text, owner))?,
     };
-    let (life, event) = (Life::of(followed, requests), operation.attempts.last()?.moment().number + 1);
+    let (life, event) =
+        (RequestTrace::of(followed, requests), operation.attempts.last()?.moment().number + 1);
     let finding = Finding::stuck(link, owner.server, text, owner.origin);
     Some(Finding { event, evidence: life.lines(), life: Some(life), ..finding })
 }

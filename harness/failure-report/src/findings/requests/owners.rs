@@ -35,7 +35,7 @@ impl Owner {
     pub(super) fn caller(attempt: &Exchange<'_>, requests: &Requests<'_>) -> Owner {
         Owner::new(
             server_of(attempt.request.message.from),
-            Origin::Call(requests.event(attempt.request.moment.number).clone()),
+            Origin::Rpc(requests.event(attempt.request.moment.number).clone()),
         )
     }
 

@@ -9,7 +9,7 @@ use super::{Inquiry, earliest, safety};
 use crate::facts::requests::exchange::Exchange;
 use crate::facts::requests::id::Id;
 use crate::facts::requests::key::{Followed, Key, LogCopy};
-use crate::facts::requests::life::Life;
+use crate::facts::requests::life::RequestTrace;
 use crate::facts::requests::logs::Entry;
 use crate::facts::requests::values::{Flaw, Mismatch, Write, flaw};
 use crate::facts::requests::{Requests, bytes};
@@ -51,7 +51,7 @@ fn wrong_value(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
         Flaw::Repeated => wrong.repeated()?,
     };
     let text = format!("{}{}", wrong.sentence(), way.map(|way| format!(".\n{way}")).unwrap_or_default());
-    let mut life = Life::of(wrong.write.followed, wrong.requests);
+    let mut life = RequestTrace::of(wrong.write.followed, wrong.requests);
     life.add_read(wrong.read, wrong.requests);
     Some(demand.broken(wrong.until.min(wrong.requests.end()?.number), text, owner, life))
 }
@@ -313,5 +313,5 @@ fn unconfirmed(read: &Followed<'_, '_>, answer: &Exchange<'_>, requests: &Reques
     } else {
         Owner::handler(answer, requests)
     };
-    Some(demands::CONFIRMED_READ.broken(answered, text, owner, Life::of(read, requests)))
+    Some(demands::CONFIRMED_READ.broken(answered, text, owner, RequestTrace::of(read, requests)))
 }

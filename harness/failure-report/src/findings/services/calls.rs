@@ -62,7 +62,7 @@ fn unanswered(case: &Case<'_>) -> Option<Finding> {
     let text = format!("{operation} has sent no request since {}", seconds(since.at));
     let origin = match suspicion.and_then(|suspicion| suspicion.thread.clone()) {
         Some(thread) => Origin::Stack(thread),
-        None => case.origin(Origin::Call, last?.number),
+        None => case.origin(Origin::Rpc, last?.number),
     };
     (since.at + PATIENCE < case.at).then(|| Finding::stuck(Link::Asked, None, text, origin))
 }
@@ -123,7 +123,7 @@ fn overlap(first: &Request, second: &Request, case: &Case<'_>) -> Option<Range<N
 mod tests {
     use std::time::Duration;
 
-    use test_cluster::events::script::Script;
+    use crate::script::Script;
     use test_cluster::run::Failure;
 
     use super::*;

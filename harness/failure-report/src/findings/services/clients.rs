@@ -42,7 +42,7 @@ pub(crate) const MISSES_LEADER: Finder = Finder {
 fn misses_leader(case: &Case<'_>) -> Option<Finding> {
     let (Operation { client, requests, asked, .. }, leader, term) = longest(case)?;
     let client = machine_name(client);
-    let call_site = case.origin(Origin::Call, requests.last()?.sent.number);
+    let call_site = case.origin(Origin::Rpc, requests.last()?.sent.number);
     let whom = sort::distinct(requests.iter().map(|request| request.server));
     if requests.len() >= OFTEN && !whom.contains(&leader) {
         let is_silent = requests.iter().all(|request| request.heard.is_none());

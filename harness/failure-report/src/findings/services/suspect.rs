@@ -6,7 +6,7 @@ use test_cluster::events::{Content, EventKind, Suspect, Suspicion};
 use test_cluster::text::seconds;
 
 use super::calls::hanging;
-use crate::facts::history::Call;
+use crate::facts::history::Rpc;
 use crate::facts::requests::exchange::exchanges;
 use crate::facts::requests::server_of;
 use crate::findings::case::Case;
@@ -65,7 +65,7 @@ fn waiting(case: &Case<'_>) -> Option<Finding> {
             // A clerk must go on asking for as long as the servers of a group refuse it.
             let last =
                 operation.requests.last().filter(|last| !case.history.now.actor(last.server).has_raft)?;
-            Some(Finding::decision(None, "made the last call", case.origin(Origin::Call, last.sent.number)))
+            Some(Finding::decision(None, "made the last call", case.origin(Origin::Rpc, last.sent.number)))
         }
         _ => acting(case),
     }
@@ -86,7 +86,7 @@ fn last_answer(server: usize, until: Option<Duration>, case: &Case<'_>) -> Optio
             Finding::decision(Some(last.server), &did, case.origin(Origin::Handler, last.moment().number))
         }
         None => {
-            let origin = case.origin(Origin::Call, last.request.moment.number);
+            let origin = case.origin(Origin::Rpc, last.request.moment.number);
             Finding::decision(Some(server), "made this call, and got no answer", origin)
         }
     })
@@ -96,7 +96,7 @@ fn last_answer(server: usize, until: Option<Duration>, case: &Case<'_>) -> Optio
 fn executor(word: &str, case: &Case<'_>) -> Option<Finding> {
     exchanges(case.events).iter().rev().find_map(|call| {
         let (arrived, answered) = (call.arrived?.number, call.reply?.moment.number);
-        let is_replication = |append: &Call<'_>| {
+        let is_replication = |append: &Rpc<'_>| {
             append.from == call.server
                 && append.heard.is_some_and(|heard| (arrived..answered).contains(&heard.number))
         };

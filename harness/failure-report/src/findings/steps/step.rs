@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use labnode::Role;
 use test_cluster::events::{
-    Content, Event, EventKind, MessageStep, Number, Party, Transition, Values, is_vote_spare,
+    Content, Event, EventKind, Number, ServerMessage, Transition, Values, is_vote_spare,
 };
 use test_cluster::rule::Rule;
 use test_cluster::run::Failure;
@@ -15,18 +15,6 @@ use crate::findings::finding::{Origin, WriteFault};
 
 /// A server that polls may act on a message this much later.
 const SOON: Duration = Duration::from_millis(250);
-
-/// A message between two servers.
-#[derive(Clone, Copy)]
-pub(crate) struct Message<'a> {
-    pub(crate) event: &'a Event,
-    pub(crate) step: &'a MessageStep,
-    /// The other server.
-    pub(crate) peer: usize,
-    pub(crate) content: &'a Content,
-    /// The request that it belongs to.
-    pub(crate) request: Option<&'a Content>,
-}
 
 /// The facts about the whole run.
 pub(crate) struct Trace<'a> {
@@ -39,7 +27,7 @@ pub(crate) struct Trace<'a> {
 /// The messages of one life of a server, and what follows from them.
 #[derive(Default)]
 pub(crate) struct Knowledge<'a> {
-    pub(crate) arrived: Vec<Message<'a>>,
+    pub(crate) arrived: Vec<ServerMessage<'a>>,
     /// For each term and follower, the last index that the follower has acknowledged.
     acknowledged: BTreeMap<(u64, usize), u64>,
     /// The last term in which the server has asked for votes, or 0.
@@ -64,8 +52,8 @@ pub(crate) struct Step<'a> {
     /// The variables before and after the step. In the first step of a life, these are the same.
     pub(crate) before: &'a Values,
     pub(crate) after: &'a Values,
-    pub(crate) arrived: Vec<Message<'a>>,
-    pub(crate) sent: Vec<Message<'a>>,
+    pub(crate) arrived: Vec<ServerMessage<'a>>,
+    pub(crate) sent: Vec<ServerMessage<'a>>,
     /// The event that begins the life, and the promises of the life before, if this is its first step.
     pub(crate) start: Option<(&'a Event, (u64, u64))>,
     /// Whether the server asks for votes in a term for the first time.
@@ -88,70 +76,16 @@ impl Trace<'_> {
     }
 }
 
-impl<'a> Message<'a> {
-    pub(crate) fn of(event: &'a Event) -> Option<Message<'a>> {
-        let EventKind::Message(step) = &event.what else { return None };
-        let Party::Server(peer) = (if step.step == labrpc::Step::Sent { step.to } else { step.from }) else {
-            return None;
-        };
-        let request = step.answers.as_ref().map(|answered| &*answered.request);
-        Some(Message { event, step, peer: peer.server, content: &step.content, request })
-    }
-
-    /// Whether the event is its departure, and not its arrival.
-    pub(crate) fn is_sent(&self) -> bool {
-        self.step.step == labrpc::Step::Sent
-    }
-
-    /// Whether it is a request that only a leader sends.
-    pub(crate) fn is_from_leader(&self) -> bool {
-        matches!(self.content, Content::AppendEntries(_) | Content::InstallSnapshot(_))
-    }
-
-    /// Whether it is a reply that grants a vote.
-    pub(crate) fn is_vote(&self) -> bool {
-        matches!(self.content, Content::RequestVoteReply(reply) if reply.granted)
-    }
-
-    /// The term of the request, also for a reply.
-    pub(crate) fn asked_in(&self) -> u64 {
-        self.request.unwrap_or(self.content).term().unwrap_or(0)
-    }
-
-    /// The last index that this reply acknowledges.
-    pub(crate) fn acknowledges(&self) -> Option<u64> {
-        match (self.request?, self.content) {
-            (Content::AppendEntries(asked), Content::AppendEntriesReply(reply)) if reply.success => {
-                Some(asked.last_index())
-            }
-            (Content::InstallSnapshot(asked), Content::InstallSnapshotReply { term, .. })
-                if *term <= asked.term =>
-            {
-                Some(asked.last_included_index)
-            }
-            _ => None,
-        }
-    }
-
-    pub(crate) fn handler(&self) -> Origin {
-        Origin::Handler(self.event.clone())
-    }
-
-    pub(crate) fn sender(&self) -> Origin {
-        Origin::Sender(self.event.clone())
-    }
-}
-
 impl<'a> Knowledge<'a> {
-    fn receive(&mut self, message: Message<'a>) {
+    fn receive(&mut self, message: ServerMessage<'a>) {
         self.arrived.push(message);
         if let Some(index) = message.acknowledges() {
-            let highest = self.acknowledged.entry((message.asked_in(), message.peer)).or_default();
+            let highest = self.acknowledged.entry((message.asked_in(), message.peer())).or_default();
             *highest = index.max(*highest);
         }
     }
 
-    fn send(&mut self, message: Message<'a>) {
+    fn send(&mut self, message: ServerMessage<'a>) {
         let term = message.asked_in();
         match (message.content, message.request, message.acknowledges()) {
             (Content::RequestVote(_), ..) => self.stood = self.stood.max(term),
@@ -181,7 +115,7 @@ impl<'a> Step<'a> {
         let (mut stood_before, mut led_before) = (known.stood, known.led);
         let mut start = None;
         for event in &transition.events {
-            match (&event.what, Message::of(event).filter(|message| message.peer != me)) {
+            match (&event.what, ServerMessage::of(event).filter(|message| message.peer() != me)) {
                 // A new life knows nothing of the one before, but must keep its promises.
                 (EventKind::Start { .. }, _) => {
                     start = Some((event, known.promised));
@@ -249,7 +183,8 @@ impl<'a> Step<'a> {
             }
             EventKind::Accept { term: its, .. } if its == term => Some("accepted a command in".to_owned()),
             _ => {
-                let message = Message::of(event).filter(|sent| sent.is_sent() && sent.is_from_leader())?;
+                let message =
+                    ServerMessage::of(event).filter(|sent| sent.is_sent() && sent.is_from_leader())?;
                 let name = message.content.name().filter(|_| message.asked_in() == term)?;
                 Some(format!("sent {name} with"))
             }
@@ -274,7 +209,7 @@ impl<'a> Step<'a> {
     pub(crate) fn votes_in(&self, term: u64) -> usize {
         let votes =
             self.known.arrived.iter().filter(|message| message.is_vote() && message.asked_in() == term);
-        let voters = Vec::from_iter(votes.map(|vote| vote.peer));
+        let voters = Vec::from_iter(votes.map(|vote| vote.peer()));
         1 + self.others().filter(|server| voters.contains(server)).count()
     }
 
@@ -290,31 +225,31 @@ impl<'a> Step<'a> {
     }
 
     /// The only message that arrived, if no timer has begun an election beside it.
-    pub(crate) fn input(&self) -> Option<Message<'a>> {
+    pub(crate) fn input(&self) -> Option<ServerMessage<'a>> {
         let [input] = self.arrived[..] else { return None };
         let explains_term = self.term() <= self.before.current_term.max(input.content.term()?);
         (explains_term && !self.stands && self.start.is_none()).then_some(input)
     }
 
     /// That message and its reply, if it is a request and the step has replied only to this one.
-    pub(crate) fn exchange(&self) -> Option<(Message<'a>, Message<'a>)> {
+    pub(crate) fn exchange(&self) -> Option<(ServerMessage<'a>, ServerMessage<'a>)> {
         let request = self.input()?;
         let mut replies = self.replies();
-        let reply = replies.next().filter(|reply| reply.step.call == request.step.call)?;
+        let reply = replies.next().filter(|reply| reply.message.call == request.message.call)?;
         replies.next().is_none().then_some((request, reply))
     }
 
     /// The requests that have arrived in this step and got a reply in it, with these replies. Unless there is an
     /// [`exchange`](Step::exchange), other inputs may have changed the variables too.
-    pub(crate) fn exchanges(&self) -> impl Iterator<Item = (Message<'a>, Message<'a>)> {
+    pub(crate) fn exchanges(&self) -> impl Iterator<Item = (ServerMessage<'a>, ServerMessage<'a>)> {
         // The first step of a life has no earlier values to compare with.
         self.replies().filter(|_| self.start.is_none()).filter_map(|reply| {
-            let request = self.arrived.iter().find(|request| request.step.call == reply.step.call)?;
+            let request = self.arrived.iter().find(|request| request.message.call == reply.message.call)?;
             Some((*request, reply))
         })
     }
 
-    fn replies(&self) -> impl Iterator<Item = Message<'a>> {
+    fn replies(&self) -> impl Iterator<Item = ServerMessage<'a>> {
         self.sent.iter().copied().filter(|message| message.request.is_some())
     }
 

@@ -9,12 +9,13 @@ use test_cluster::text::seconds;
 
 use super::checks::{CHECKS, Check, Omissions, Recovery, Relevance, Severity, Wrong};
 use super::doubt::{Doubt, DoubtKind};
-use super::step::{Knowledge, Message, Step, Trace};
+use super::step::{Knowledge, Step, Trace};
 use crate::facts::message_text;
 use crate::facts::variable::{Variable, before_and_after, restored};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Ingredients, Layer, Rank, Seeks, When};
 use crate::findings::finding::{ActionEnd, Finding, Kind, Origin, RejectedStep, WriteFault};
+use test_cluster::events::ServerMessage;
 
 /// How many of a step's inputs are shown.
 const INPUTS: usize = 2;
@@ -203,8 +204,7 @@ fn finding(check: &Check, step: &Step<'_>, action: &str, origin: Origin, events:
 
 /// Whether the action depends on more than the variables and the paper's fields, which the checks have judged.
 fn has_unseen_input(check: &Check, origin: &Origin, step: &Step<'_>) -> bool {
-    let is_refusal =
-        |input: &Message<'_>| matches!(input.content, Content::AppendEntriesReply(reply) if !reply.success);
+    let is_refusal = |input: &ServerMessage<'_>| matches!(input.content, Content::AppendEntriesReply(reply) if !reply.success);
     match *origin {
         // Variables show no commands, so an earlier action may have put the wrong one into the log.
         _ if check.name == "other_command_applied" => true,
@@ -222,7 +222,7 @@ fn cause_name(check: &Check, origin: &Origin) -> String {
         // The variables show such a deletion as a write, or only as a missing entry.
         _ if check.name == "deleted_without_conflict" => None,
         Origin::Handler(event) | Origin::Sender(event) => {
-            Message::of(event).and_then(|message| message.content.name()).map(str::to_owned)
+            ServerMessage::of(event).and_then(|message| message.content.name()).map(str::to_owned)
         }
         Origin::Write(_, variable, fault) => Some(format!("{variable:?} {fault:?}")),
         _ => None,
@@ -241,10 +241,10 @@ fn evidence(step: &Step<'_>, origin: &Origin, events: &Events) -> Vec<String> {
         Origin::Handler(event) if step.contains(event) => std::slice::from_ref(event),
         _ => &shown.events[..],
     };
-    let messages = shown_events.iter().filter_map(Message::of);
-    let inputs = Vec::from_iter(messages.filter(|message| message.step.step == labrpc::Step::Delivered));
+    let messages = shown_events.iter().filter_map(ServerMessage::of);
+    let inputs = Vec::from_iter(messages.filter(|message| message.step == labrpc::Step::Delivered));
     let last_inputs = &inputs[inputs.len().saturating_sub(INPUTS)..];
-    lines.extend(last_inputs.iter().map(|input| message_text::arrival(input.step, events)));
+    lines.extend(last_inputs.iter().map(|input| message_text::arrival(input.message, events)));
     if is_cut_by_crash(step) {
         lines.push(restored(step.after));
     } else {
@@ -274,7 +274,7 @@ fn is_cut_by_crash(step: &Step<'_>) -> bool {
 mod tests {
     use std::cell::RefCell;
 
-    use test_cluster::events::script;
+    use crate::script;
     use test_cluster::oracles::rules;
 
     use super::*;

@@ -7,7 +7,7 @@ use test_cluster::events::{EventKind, Saved, Transition};
 use super::json::{Object, array, number, quote};
 use crate::facts::variable::Variable;
 use crate::findings::{Kind, Origin};
-use crate::locations::{Call, ExecutedCode, Locations};
+use crate::locations::{ExecutedCall, ExecutedCode, Locations};
 
 /// The variables that a step has changed, or all of them.
 pub(super) fn variables<'a>(object: Object<'a>, step: &Transition, is_first: bool) -> Object<'a> {
@@ -63,7 +63,7 @@ pub(super) fn diagnosis<'a>(object: Object<'a>, locations: &Locations, end: u64)
 
 /// The message that a finding's code has handled or made.
 fn message_of(origin: &Origin) -> Option<MessageId> {
-    let (Origin::Handler(event) | Origin::Sender(event) | Origin::Call(event)) = origin else { return None };
+    let (Origin::Handler(event) | Origin::Sender(event) | Origin::Rpc(event)) = origin else { return None };
     if let EventKind::Message(message) = &event.what { Some(message.id) } else { None }
 }
 
@@ -115,7 +115,7 @@ fn source_line(out: &mut String, (line, text): &(u32, String)) {
     out.push(']');
 }
 
-fn call<'a>(object: Object<'a>, call: &Call) -> Object<'a> {
+fn call<'a>(object: Object<'a>, call: &ExecutedCall) -> Object<'a> {
     let (thread, line, event) = call.stop;
     // The format of the log has `others`, and three numbers for a line.
     (object.text("occasion", &call.occasion).list("extent", call.extent, number).plain("others", 0))

@@ -38,12 +38,12 @@ use labsim::ThreadDump;
 use suite_protocol::counterexample::Counterexample;
 use suite_protocol::page::{self, FailedTest};
 use test_cluster::order::{lab_command, order, seed_origin};
-use test_cluster::out_of_line::Acquire;
 use test_cluster::run::{Run, TimelineSetting};
 
 use super::timeline_page::pack;
 use super::{counterexample, lesson};
 use crate::facts::ending::of_end;
+use crate::facts::record::RunRecord;
 use crate::locations::Locations;
 use writer::Header;
 
@@ -109,15 +109,16 @@ fn bookmark_text(run: &Run) -> String {
 /// they are not wanted, or if the run was ended from outside while it recorded an event. `stuck` lists the threads that
 /// hang.
 pub(crate) fn write(
-    run: &Run,
+    record: &RunRecord<'_>,
     report: &labsim::RunReport<String>,
     stuck: &[ThreadDump],
     locations: &Locations,
 ) -> Option<io::Result<Written>> {
+    let run = record.run;
     let directory = run.shared.files.directory(report.result.is_err())?;
     let page_directory = page_directory(directory.as_deref().ok());
     let Rendered { text, stops, headline } =
-        render(run, report, stuck, locations, page_directory.as_deref())?;
+        render(record, report, stuck, locations, page_directory.as_deref())?;
     Some(directory.and_then(|directory| {
         if let Some((directory, stops)) = labsim::debugger::directory().zip(stops) {
             fs::write(directory.join("stops.ndjson"), stops)?;
@@ -173,14 +174,14 @@ fn write_page(run: &Run, directory: &Path, packed: &str, moves: Option<(&str, bo
 /// The packed log of a failed run, if a grader or the search for a counterexample has asked for it. It goes into the
 /// record, because a sandbox leaves no file.
 pub(crate) fn attachment(
-    run: &Run,
+    record: &RunRecord<'_>,
     report: &labsim::RunReport<String>,
     stuck: &[ThreadDump],
     locations: &Locations,
 ) -> Option<String> {
     (order().attaches_log && report.result.is_err()).then_some(())?;
     let page_directory = &order().page_directory;
-    Some(pack(&render(run, report, stuck, locations, page_directory.as_deref())?.text))
+    Some(pack(&render(record, report, stuck, locations, page_directory.as_deref())?.text))
         .filter(|packed| packed.len() <= ATTACHMENT_MAX)
 }
 
@@ -193,20 +194,16 @@ struct Rendered {
 }
 
 fn render(
-    run: &Run,
+    record: &RunRecord<'_>,
     report: &labsim::RunReport<String>,
     stuck: &[ThreadDump],
     locations: &Locations,
     page_directory: Option<&Path>,
 ) -> Option<Rendered> {
-    let progress = run.shared.progress.after_end(run)?;
-    let mut events = run.shared.events.after_end(run)?;
-    // Recording is still open if the run was ended from outside.
-    events.close();
-    let lines = run.shared.lines.after_end(run)?;
+    let (run, events, lines) = (record.run, record.events()?, record.lines()?);
     // A run that was ended from outside has not recorded a failure.
     let ended = of_end(report);
-    let failure = progress.failure.as_ref().or(ended.as_ref());
+    let failure = record.failure().or(ended.as_ref());
     let (name, seed, simulated) = (run.shared.name.full(), run.seed(), report.simulated);
     let written = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs());
     let lesson = lesson::of_run(locations, failure.and_then(|failure| failure.violation.rule));
@@ -239,11 +236,9 @@ fn render(
         let can_take_over = events.before().cast.is_none() && Path::new("tests/play.rs").is_file();
         header.play = (simulated && can_take_over).then(|| lab_command(&play));
     }
-    let narration =
-        &run.shared.attached.after_end(run).map(|attached| attached.narration.clone()).unwrap_or_default();
     Some(Rendered {
-        text: writer::render(&header, &events, &lines, failure, stuck, locations, narration),
-        stops: stops::render(&events, failure),
+        text: writer::render(&header, events, lines, failure, stuck, locations, &record.narration),
+        stops: stops::render(events, failure),
         headline: failure.map(|failure| failure.violation.headline().to_owned()),
     })
 }

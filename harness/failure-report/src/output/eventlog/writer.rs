@@ -711,7 +711,7 @@ fn fields<'a>(object: Object<'a>, content: &Content) -> Object<'a> {
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script;
+    use crate::script;
 
     use super::*;
 

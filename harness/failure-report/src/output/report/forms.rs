@@ -6,13 +6,13 @@ use suite_protocol::counterexample::Counterexample;
 use suite_protocol::diagnosis::Diagnosis;
 use test_cluster::events::{Circumstances, Events, Number};
 use test_cluster::oracles::rules;
-use test_cluster::out_of_line::Acquire;
 use test_cluster::rule::{Rule, Violation};
-use test_cluster::run::{Failure, Run};
+use test_cluster::run::Failure;
 use test_cluster::style::Style;
 
-use super::{Report, in_full};
+use super::Report;
 use crate::facts::failure_scope::About;
+use crate::facts::record::RunRecord;
 use crate::facts::relevant_events;
 use crate::facts::stuck::Stuck;
 use crate::facts::trail::{self, Trail};
@@ -36,25 +36,17 @@ pub(crate) struct Forms {
 /// and the step of the guide.
 pub(crate) fn afterwards(
     mut report: Report,
-    run: &Run,
+    record: &RunRecord<'_>,
     stuck: &Stuck,
     locations: &Locations,
     counterexample: Option<&Counterexample>,
     style: Style,
 ) -> Forms {
-    let (rule, is_safety) = run.shared.progress.after_end(run).map_or((None, false), |mut progress| {
-        let Some(failure) = &mut progress.failure else { return (None, false) };
-        let rule = failure.violation.rule;
-        let is_safety = rule.is_some_and(rules::is_of_safety);
-        if report.is_of_failure && locations.findings.add_blocker_to(failure) {
-            report.head = in_full(failure, style);
-        }
-        (rule, is_safety)
-    });
+    let rule = record.failure().and_then(|failure| failure.violation.rule);
     let blocking_threads =
         threads("threads that wait while they hold a lock that other threads need", &stuck.holders, style);
     // If too little happened, the waiting threads are the likely cause, and come before the events.
-    if is_safety {
+    if rule.is_some_and(rules::is_of_safety) {
         report.rest += &blocking_threads;
     } else {
         report.blocking_threads = blocking_threads;
@@ -64,25 +56,24 @@ pub(crate) fn afterwards(
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
     *rest += &threads("threads of killed servers, and what they wait for", &stuck.overdue, style);
-    forms(report, run, rule, locations, counterexample, style)
+    forms(report, record, rule, locations, counterexample, style)
 }
 
 /// Adds the parts that belong to the lab, and chooses those of the first screen.
 fn forms(
     mut full: Report,
-    run: &Run,
+    record: &RunRecord<'_>,
     rule: Option<&Rule>,
     locations: &Locations,
     counterexample: Option<&Counterexample>,
     style: Style,
 ) -> Forms {
-    let (progress, events) = (run.shared.progress.after_end(run), run.shared.events.after_end(run));
+    let (recorded, events) = (record.failure(), record.events());
     // A run that was ended from outside has not recorded a failure.
     let ended = Failure::new(Violation::default(), Duration::ZERO);
-    let recorded = progress.as_ref().and_then(|progress| progress.failure.as_ref());
     let failure = recorded.unwrap_or(&ended);
-    let of_raft = events.as_ref().is_none_or(|events| is_of_raft(failure, events));
-    let has_raft = events.as_ref().is_some_and(|events| events.cluster_state().reads);
+    let of_raft = events.is_none_or(|events| is_of_raft(failure, events));
+    let has_raft = events.is_some_and(|events| events.cluster_state().reads);
     let part = |text: &str, indent| {
         if text.is_empty() { String::new() } else { format!("\n{}\n", style.wrap(text.trim_end(), indent)) }
     };
@@ -97,16 +88,16 @@ fn forms(
     );
     let mut screen = full.clone();
     full.locations = part(&location_list::text(locations, style), 6);
-    full.counterexample = counterexample::part(run, counterexample, style);
+    full.counterexample = counterexample::part(&record.chronicle, counterexample, style);
     let mut listed = Vec::new();
-    if let Some(mut trail) = events.as_ref().and_then(|events| Trail::of(failure, events)) {
+    if let Some(mut trail) = events.and_then(|events| Trail::of(failure, events)) {
         trail.suspect(locations.arrival());
         full.trail = part(&trail.full_text(), 13);
         listed.extend(trail.rows(trail::FEW).iter().map(|row| row.moment.number));
         trail.keep_witness();
         screen.trail = part(&if of_raft { String::new() } else { trail.short_text() }, 13);
     }
-    if let Some(events) = events.as_ref().filter(|_| !of_raft) {
+    if let Some(events) = events.filter(|_| !of_raft) {
         full.trail += &part(&origins(failure, locations, &listed, events), 13);
         screen.key_events.clear();
     }
@@ -114,15 +105,15 @@ fn forms(
         page.map(|rule| format!("the rule's usual causes: docs/rules/{}.md\n", rule.id)),
         lesson::of_run(locations, page).map(|name| format!("why the rule exists: docs/lessons/{name}.md")),
     ];
-    let circumstances = events.as_ref().map(|events| events.circumstances()).unwrap_or_default();
+    let circumstances = events.map(|events| events.circumstances()).unwrap_or_default();
     let selector = selector(locations, rule, circumstances);
     // A busy loop or an exceeded limit has nothing to do with a step.
-    let step = recorded.and_then(|_| GuideStep::of(run.shared.name.short(), selector));
+    let step = recorded.and_then(|_| GuideStep::of(record.run.shared.name.short(), selector));
     let GuideStep { citation, task } = step.unwrap_or_default();
     full.step = part(&format!("{citation}{task}{}", String::from_iter(pages.into_iter().flatten())), 4);
 
     let (own, same) = (locations.diagnosis(), counterexample.filter(|counterexample| counterexample.is_same));
-    let moves = same.map_or_else(|| counterexample::own_moves(run), |same| same.moves.clone());
+    let moves = same.map_or_else(|| counterexample::own_moves(&record.chronicle), |same| same.moves.clone());
     // The diagnosis speaks of the servers and clerks of its own run, so it belongs with the moves.
     let of_moves =
         same.map(|same| &same.diagnosis).filter(|its| its.statement.is_some() || own.statement.is_none());

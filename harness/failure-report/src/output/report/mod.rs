@@ -13,7 +13,7 @@ use test_cluster::events::Events;
 use test_cluster::oracles::rules;
 use test_cluster::out_of_line::Acquire;
 use test_cluster::rule::{Rule, Violation};
-use test_cluster::run::{Call, Failure, Phase, Run};
+use test_cluster::run::{Failure, Phase, Run, ServerCall};
 use test_cluster::style::Style;
 use test_cluster::text::seconds;
 
@@ -21,20 +21,16 @@ use super::eventlog;
 use crate::facts::ending::of_end;
 use crate::facts::failure_scope::About;
 use crate::facts::history::History;
+use crate::facts::record::RunRecord;
 use crate::facts::rows::{Row, Strand};
 use crate::facts::{backtrace, relevant_events};
-use crate::findings::{Case, cause};
+use crate::findings::{Case, Findings, cause};
 
 /// How many phases are shown. In a long test the last ones are the most informative.
 const PHASES: usize = 4;
 
 /// How many of the last events are on the first screen, if no event shows the failure.
 const EXCERPT_EVENTS: usize = 4;
-
-/// The summary of a run that passed: `3 peers, 84 RPCs, 9,120 bytes, index 3`.
-pub fn summary(run: &Run) -> String {
-    run.summary()
-}
 
 /// The parts of a report, in the order in which they are shown. Each part ends with a line feed unless it is empty.
 #[derive(Clone, Default)]
@@ -141,6 +137,13 @@ impl Report {
         }
     }
 
+    /// Adds the thread that blocks the others to the failure, unless a check after the run has replaced that.
+    pub(crate) fn add_blocker(&mut self, failure: &mut Failure, findings: &Findings, style: Style) {
+        if self.is_of_failure && findings.add_blocker_to(failure) {
+            self.head = in_full(failure, style);
+        }
+    }
+
     /// Adds the violation found by a check made after the run, also to `failure`, which is the run's failure.
     pub(crate) fn add(&mut self, found: &Violation, failure: &mut Failure, run: &Run, style: Style) {
         let events = run.shared.events.acquire();
@@ -230,18 +233,15 @@ fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
 }
 
 /// Makes the report of a run that was ended from outside.
-pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style) -> Option<Report> {
+pub(crate) fn of_ended(
+    record: &RunRecord<'_>,
+    why: &labsim::RunReport<String>,
+    style: Style,
+) -> Option<Report> {
     let (labsim::RunReport { panics, elapsed, .. }, failure) = (why, of_end(why)?);
     // A thread that held a lock was stopped for good. In that case we cannot make a report.
-    let entered = run.shared.phases.after_end(run)?;
-    let entered: Vec<&Phase> = entered.iter().collect();
-    let lives = run.shared.lives.after_end(run)?;
-    let events = run.shared.events.after_end(run)?;
-    let mut title = format!("{} failed after {}", eventlog::title(run), seconds(*elapsed));
-    if let Some(phase) = entered.last() {
-        title += &format!(", in phase \"{}\"", phase.title);
-    }
-    let title = style.wrap_prose(&(title + ":\n"));
+    let events = record.events()?;
+    let title = title(record.run, *elapsed, record.phases.last(), style);
     let ended = &failure.violation.text;
     let mut out = String::new();
     // A panic that came first is the likelier cause.
@@ -251,9 +251,9 @@ pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style)
     out += ended.trim_end();
     out += "\n(docs/troubleshooting.md, \"A run does not end as it should\", explains what this means)\n";
     let mut out = Report { title, head: style.wrap_prose(&out), ..Report::default() };
-    what_led_there(&mut out, &failure, &events, style);
-    phases(&mut out.phases, &entered, style);
-    calls(&mut out.rest, &lives.calls);
+    what_led_there(&mut out, &failure, events, style);
+    phases(&mut out.phases, &Vec::from_iter(&record.phases), style);
+    calls(&mut out.rest, &record.calls);
     Some(out)
 }
 
@@ -312,7 +312,7 @@ fn phases(out: &mut String, phases: &[&Phase], style: Style) {
     }
 }
 
-fn calls(out: &mut String, calls: &[Call]) {
+fn calls(out: &mut String, calls: &[ServerCall]) {
     if calls.is_empty() {
         return;
     }

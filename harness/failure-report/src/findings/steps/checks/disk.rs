@@ -7,7 +7,8 @@ use super::{Check, Severity, Wrong};
 use crate::facts::history::{gets_snapshot, snapshot_for};
 use crate::facts::variable::{Variable, first_lost};
 use crate::findings::finding::{Origin, WriteFault};
-use crate::findings::steps::step::{Message, Step};
+use crate::findings::steps::step::Step;
+use test_cluster::events::ServerMessage;
 
 pub(super) const NOT_EMPTY_AT_FIRST: Check = Check {
     name: "not_empty_at_first",
@@ -46,13 +47,13 @@ pub(super) const LOST_IN_RESTART: Check = Check {
 fn lost_in_restart(step: &Step<'_>) -> Option<Wrong> {
     let (start, (promised_term, promised_index)) = step.start?;
     let (earlier, restored) = (&*step.transition.from.values, step.after);
-    let messages = Vec::from_iter(step.transition.events.iter().filter_map(Message::of));
+    let messages = Vec::from_iter(step.transition.events.iter().filter_map(ServerMessage::of));
     // The leader of a later term may rightly have replaced an entry, just before the crash or just after it.
     let may_be_replaced =
         |term| messages.iter().any(|message| message.is_from_leader() && message.asked_in() > term);
 
     // The crash may have come before the server rested, so that only its replies show its last values.
-    let is_broken_promise = |reply: &Message<'_>| match reply.request {
+    let is_broken_promise = |reply: &ServerMessage<'_>| match reply.request {
         Some(Content::AppendEntries(append)) => {
             reply.acknowledges().is_some()
                 && !earlier.has(append.last_index(), append.last_term())
@@ -62,16 +63,16 @@ fn lost_in_restart(step: &Step<'_>) -> Option<Wrong> {
         _ => {
             reply.is_vote()
                 && step.term() <= reply.asked_in()
-                && restored.voted_for != Some(reply.peer)
+                && restored.voted_for != Some(reply.peer())
                 && !step.is_vote_spare()
         }
     };
     let mut sent_before_crash =
         messages.iter().filter(|message| message.is_sent() && message.event.number <= start.number);
     if let Some(reply) = sent_before_crash.find(|reply| is_broken_promise(reply)) {
-        let request = messages.iter().find(|message| message.step.call == reply.step.call)?;
+        let request = messages.iter().find(|message| message.message.call == reply.message.call)?;
         return Some(Wrong {
-            origin: request.handler(),
+            origin: Origin::handler(request.event),
             action: "restarted without what one of its replies had promised".to_owned(),
         });
     }
@@ -233,7 +234,7 @@ fn promise_not_saved(step: &Step<'_>) -> Option<Wrong> {
 }
 
 /// The variable that a reply asks its receiver to rely on.
-fn promised_by(reply: &Message<'_>) -> Option<Variable> {
+fn promised_by(reply: &ServerMessage<'_>) -> Option<Variable> {
     match reply.content {
         Content::RequestVoteReply(answer) => answer.granted.then_some(Variable::Vote),
         Content::AppendEntriesReply(answer) => answer.success.then_some(Variable::Log),

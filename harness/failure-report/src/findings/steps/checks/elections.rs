@@ -8,7 +8,8 @@ use test_cluster::text::count;
 use super::{Check, Severity, Wrong};
 use crate::facts::variable::Variable;
 use crate::findings::finding::{Origin, WriteFault};
-use crate::findings::steps::step::{Message, Step};
+use crate::findings::steps::step::Step;
+use test_cluster::events::ServerMessage;
 
 pub(super) const TERM_DECREASES: Check = Check {
     name: "term_decreases",
@@ -100,7 +101,7 @@ fn older_term_obeyed(step: &Step<'_>) -> Option<Wrong> {
         // A change is due to this request only if the step had no other input.
         let has_changed = step.exchange().is_some() && (has_installed || step.before.role != step.after.role);
         (reply.is_vote() || has_accepted || has_changed).then(|| Wrong {
-            origin: request.handler(),
+            origin: Origin::handler(request.event),
             action: format!("obeyed a request of term {older} in term {own_term}"),
         })
     })
@@ -125,7 +126,7 @@ fn newer_term_ignored(step: &Step<'_>) -> Option<Wrong> {
     // A reply shows that a request was handled. Any other message may still wait in a queue.
     let is_handled = step.exchange().is_some() || step.stays(|values| values.current_term < newer);
     is_handled.then(|| Wrong {
-        origin: input.handler(),
+        origin: Origin::handler(input.event),
         action: format!("heard of term {newer}, and stayed in term {}", step.term()),
     })
 }
@@ -148,7 +149,7 @@ fn reply_hides_term(step: &Step<'_>) -> Option<Wrong> {
         return None; // A candidate also learns the term from the next election or leader.
     }
     (answered < step.term()).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!("replied with term {answered} in term {}", step.term()),
     })
 }
@@ -203,10 +204,9 @@ fn vote_outlives_term(step: &Step<'_>) -> Option<Wrong> {
     if step.input().is_none() || step.after.role == Some(Role::Candidate) {
         return None; // The server may have begun an election, and voted for itself again.
     }
-    let has_asked_again = step
-        .arrived
-        .iter()
-        .any(|message| message.peer == candidate && message.request.is_none() && message.asked_in() == term);
+    let has_asked_again = step.arrived.iter().any(|message| {
+        message.peer() == candidate && message.request.is_none() && message.asked_in() == term
+    });
     (!has_asked_again).then(|| Wrong {
         origin: step.write(Variable::Term, WriteFault::Nearby),
         action: format!("entered term {term} and kept its vote for server {candidate}"),
@@ -226,9 +226,9 @@ fn vote_not_noted(step: &Step<'_>) -> Option<Wrong> {
     if !reply.is_vote() || request.asked_in() != step.term() {
         return None; // The server has granted no vote of its current term.
     }
-    let (candidate, noted) = (request.peer, step.after.voted_for);
+    let (candidate, noted) = (request.peer(), step.after.voted_for);
     (noted != Some(candidate) && !step.is_vote_spare()).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!("voted for server {candidate}, but voted_for is {noted:?}"),
     })
 }
@@ -266,7 +266,7 @@ fn vote_for_older_log(step: &Step<'_>) -> Option<Wrong> {
         return None; // The server has granted no vote.
     };
     let Content::RequestVote(candidate) = request.content else { return None };
-    if step.before.current_term == candidate.term && step.before.voted_for == Some(request.peer) {
+    if step.before.current_term == candidate.term && step.before.voted_for == Some(request.peer()) {
         return None; // It repeats a vote, and its log may have grown since.
     }
     let (index, term) = step.before.end();
@@ -274,12 +274,12 @@ fn vote_for_older_log(step: &Step<'_>) -> Option<Wrong> {
         return None; // The term has a leader already.
     }
     // Only the leader of a later term can have shortened the log within this step.
-    let may_shorten = |reply: &Message<'_>| reply.acknowledges().is_some() && reply.asked_in() > term;
+    let may_shorten = |reply: &ServerMessage<'_>| reply.acknowledges().is_some() && reply.asked_in() > term;
     if step.sent.iter().any(may_shorten) || !step.after.has(index, term) {
         return None; // The log at the moment of the vote is unknown.
     }
     ((candidate.last_log_term, candidate.last_log_index) < (term, index)).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!(
             "voted for a log that is older than its own, which ends with entry {index} of term {term}"
         ),
@@ -305,13 +305,13 @@ fn vote_withheld(step: &Step<'_>) -> Option<Wrong> {
         return None; // Section 6: a server may disregard a candidate, which may have been removed.
     }
     let (index, term) = step.after.end();
-    let is_free = step.after.voted_for.is_none_or(|vote| vote == request.peer);
+    let is_free = step.after.voted_for.is_none_or(|vote| vote == request.peer());
     let is_up_to_date = (candidate.last_log_term, candidate.last_log_index) >= (term, index);
     // Once a term has a leader, a further vote is of no use.
     let shows_leader =
-        |message: &Message<'_>| message.is_from_leader() && message.asked_in() == candidate.term;
+        |message: &ServerMessage<'_>| message.is_from_leader() && message.asked_in() == candidate.term;
     (is_free && is_up_to_date && !step.known.arrived.iter().any(shows_leader)).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: "denied a vote that was free, for a log at least as up-to-date as its own".to_owned(),
     })
 }
@@ -368,7 +368,7 @@ fn leads_without_election(step: &Step<'_>) -> Option<Wrong> {
     let may_have_stepped_down = step.after.role.is_none() && step.before.current_term < term;
     let origin = match (step.start, step.sent.iter().rfind(|message| message.is_from_leader())) {
         (Some((start, _)), _) => Origin::Start(start.clone()),
-        (_, Some(message)) if has_other_role || may_have_stepped_down => message.sender(),
+        (_, Some(message)) if has_other_role || may_have_stepped_down => Origin::sender(message.event),
         _ if step.before.role != step.after.role => step.write(Variable::Role, WriteFault::Handler),
         _ => step.write(Variable::Term, WriteFault::Nearby),
     };
@@ -393,11 +393,13 @@ fn leads_without_majority(step: &Step<'_>) -> Option<Wrong> {
     if step.trace.is_majority(votes) {
         return None;
     }
-    let is_reply = |message: &&Message<'_>| matches!(message.content, Content::RequestVoteReply(_));
+    let is_reply = |message: &&ServerMessage<'_>| matches!(message.content, Content::RequestVoteReply(_));
     let last_reply = step.known.arrived.iter().rfind(is_reply);
     let origin = match last_reply {
         _ if step.before.role != step.after.role => step.write(Variable::Role, WriteFault::Handler),
-        Some(reply) if step.before.current_term == term && step.known.stood == term => reply.handler(),
+        Some(reply) if step.before.current_term == term && step.known.stood == term => {
+            Origin::handler(reply.event)
+        }
         _ => step.write(Variable::Term, WriteFault::Nearby),
     };
     let earlier = step.known.arrived.iter().rfind(|message| message.is_vote() && message.asked_in() < term);
@@ -436,14 +438,14 @@ fn majority_ignored(step: &Step<'_>) -> Option<Wrong> {
     }
     let keeps_waiting = step.stays(|values| values.current_term == term && values.role != Some(Role::Leader));
     // A custom RPC may be a leader's message.
-    let may_lead = |message: Message<'_>| {
+    let may_lead = |message: ServerMessage<'_>| {
         message.is_from_leader()
             || message.is_sent() && message.request.is_none() && *message.content == Content::Other
     };
-    let mut messages = step.following().flat_map(|later| &later.events).filter_map(Message::of);
+    let mut messages = step.following().flat_map(|later| &later.events).filter_map(ServerMessage::of);
     let lack = if step.after.role.is_some() { "does not lead" } else { "sends no heartbeat" };
     (keeps_waiting && !messages.any(may_lead)).then(|| Wrong {
-        origin: vote.handler(),
+        origin: Origin::handler(vote.event),
         action: format!("has {votes} votes of {servers} in term {term}, and {lack}"),
     })
 }
@@ -460,7 +462,7 @@ fn candidate_ignores_leader(step: &Step<'_>) -> Option<Wrong> {
     let (request, _) = step.exchange()?;
     let is_from_own_leader = request.is_from_leader() && request.asked_in() == step.term();
     (is_from_own_leader && step.after.role == Some(Role::Candidate)).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: "heard from the leader of its term, and is still a candidate".to_owned(),
     })
 }
@@ -501,7 +503,7 @@ fn timer_not_restarted(step: &Step<'_>) -> Option<Wrong> {
     let next_step = step.following().nth(1);
     let polls = next_step.is_some_and(|next| next.events.is_empty() && next.to.values.election_due != due);
     (!polls).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!("{occasion}, and did not restart its election timer"),
     })
 }

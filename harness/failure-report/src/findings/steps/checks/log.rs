@@ -6,7 +6,8 @@ use test_cluster::oracles::rules;
 use super::{Check, Severity, Wrong};
 use crate::facts::variable::{Variable, first_lost};
 use crate::findings::finding::{Origin, WriteFault};
-use crate::findings::steps::step::{Message, Step};
+use crate::findings::steps::step::Step;
+use test_cluster::events::ServerMessage;
 
 pub(super) const SNAPSHOT_NOT_HELD: Check = Check {
     name: "snapshot_not_held",
@@ -22,7 +23,7 @@ fn snapshot_not_held(step: &Step<'_>) -> Option<Wrong> {
         // Only a snapshot shortens a leader's log.
         is_given_snapshot(step) && step.after.end().0 < step.before.end().0 && step.leads()
     } else {
-        let names_last_term = |message: &Message<'_>| {
+        let names_last_term = |message: &ServerMessage<'_>| {
             matches!(message.content, Content::AppendEntries(append)
                 if append.prev_log_index == index && append.prev_log_term > 0)
         };
@@ -114,7 +115,7 @@ pub(super) const COMPACTION_CHANGES_LOG: Check = Check {
 
 fn compaction_changes_log(step: &Step<'_>) -> Option<Wrong> {
     let base = step.new_snapshot_index()?;
-    let appended = started_indexes(step).chain(step.sent.iter().filter_map(Message::acknowledges));
+    let appended = started_indexes(step).chain(step.sent.iter().filter_map(ServerMessage::acknowledges));
     let expected_end = appended.fold(step.before.end().0, u64::max);
     // A new leader, and a change of members, may add an entry that `start` never returned.
     let has_grown = step.after.end().0 > expected_end
@@ -195,14 +196,15 @@ fn mismatch_accepted(step: &Step<'_>) -> Option<Wrong> {
         if (step.before.current_term..=step.known.led).contains(&term) && step.after.has(index, term) {
             return None; // The server may have appended the entry in this step, while it still led.
         }
-        let brings_entry =
-            |reply: &Message<'_>| reply.step.call != request.step.call && reply.acknowledges() >= Some(index);
+        let brings_entry = |reply: &ServerMessage<'_>| {
+            reply.message.call != request.message.call && reply.acknowledges() >= Some(index)
+        };
         if step.sent.iter().any(brings_entry) {
             return None; // Another request of this step may have come first.
         }
         let own = entry_at(step.before, index);
         Some(Wrong {
-            origin: request.handler(),
+            origin: Origin::handler(request.event),
             action: format!("accepted a message after entry {index} of term {term}, but had {own}"),
         })
     })
@@ -224,7 +226,7 @@ fn match_refused(step: &Step<'_>) -> Option<Wrong> {
         return None; // A follower may reject a message that begins within its snapshot.
     }
     (!is_accepted && step.before.term_at(index) == Some(term)).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!("rejected a message after entry {index} of term {term}, which it had"),
     })
 }
@@ -273,10 +275,10 @@ fn new_entry_deleted(step: &Step<'_>) -> Option<Wrong> {
         let (_, entry) = append.indexed().find(|(index, _)| *index == end + 1)?;
         Some((request, entry))
     })?;
-    let is_answered_later = |request: &Message<'_>| {
-        step.sent
-            .iter()
-            .any(|reply| reply.step.call == request.step.call && reply.event.number > longer.event.number)
+    let is_answered_later = |request: &ServerMessage<'_>| {
+        step.sent.iter().any(|reply| {
+            reply.message.call == request.message.call && reply.event.number > longer.event.number
+        })
     };
     let Some((shorter, _)) = accepted_appends(step)
         .find(|(request, append)| append.last_index() == end && is_answered_later(request))
@@ -287,7 +289,7 @@ fn new_entry_deleted(step: &Step<'_>) -> Option<Wrong> {
         return None; // The handler may never store the entry in the first place.
     }
     Some(Wrong {
-        origin: shorter.handler(),
+        origin: Origin::handler(shorter.event),
         action: format!(
             "acknowledged entry {0} of term {1}, also accepted a message that ends at index {end}, and has no \
              entry {0}",
@@ -300,11 +302,12 @@ fn new_entry_deleted(step: &Step<'_>) -> Option<Wrong> {
 /// Whether the log has grown up to the last entry of a request that the step has accepted.
 fn stores_whole_request(transition: &Transition) -> bool {
     let end = transition.to.values.end().0;
-    let is_stored = |reply: Message<'_>| {
+    let is_stored = |reply: ServerMessage<'_>| {
         let Some(Content::AppendEntries(append)) = reply.request else { return false };
         reply.is_sent() && !append.entries.is_empty() && reply.acknowledges() == Some(end)
     };
-    end > transition.from.values.end().0 && transition.events.iter().filter_map(Message::of).any(is_stored)
+    end > transition.from.values.end().0
+        && transition.events.iter().filter_map(ServerMessage::of).any(is_stored)
 }
 
 pub(super) const ENTRY_NOT_STORED: Check = Check {
@@ -412,7 +415,7 @@ fn snapshot_not_installed(step: &Step<'_>) -> Option<Wrong> {
     };
     let (index, term) = (snapshot.last_included_index, snapshot.last_included_term);
     step.stays(|values| !values.has(index, term)).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!("replied to a snapshot up to index {index}, and did not install it"),
     })
 }
@@ -430,7 +433,7 @@ fn message_misquotes_log(step: &Step<'_>) -> Option<Wrong> {
     // A message of an earlier term describes the log of that time.
     let mut of_this_term = step.sent.iter().filter(|message| message.asked_in() == step.term());
     of_this_term.find_map(|message| {
-        Some(Wrong { action: misquote(step, message.content)?, origin: message.sender() })
+        Some(Wrong { action: misquote(step, message.content)?, origin: Origin::sender(message.event) })
     })
 }
 
@@ -494,21 +497,21 @@ fn ignores_term_of_index_0(step: &Step<'_>) -> bool {
 }
 
 /// The step's only input, if it is an AppendEntries of the current term, and whether the server has accepted it.
-pub(super) fn only_append<'a>(step: &Step<'a>) -> Option<(Message<'a>, &'a AppendEntries, bool)> {
+pub(super) fn only_append<'a>(step: &Step<'a>) -> Option<(ServerMessage<'a>, &'a AppendEntries, bool)> {
     let (request, reply) = step.exchange()?;
     let Content::AppendEntries(append) = request.content else { return None };
     (append.term == step.term()).then(|| (request, append, reply.acknowledges().is_some()))
 }
 
 /// The step's only input, if it is an InstallSnapshot of the current term that the server has replied to.
-fn only_install<'a>(step: &Step<'a>) -> Option<(Message<'a>, &'a InstallSnapshot)> {
+fn only_install<'a>(step: &Step<'a>) -> Option<(ServerMessage<'a>, &'a InstallSnapshot)> {
     let (request, _) = step.exchange()?;
     let Content::InstallSnapshot(snapshot) = request.content else { return None };
     (snapshot.term == step.term()).then_some((request, snapshot))
 }
 
 /// The AppendEntries of the current term that the step has accepted. No other input may take their entries away.
-fn accepted_appends<'a>(step: &Step<'a>) -> impl Iterator<Item = (Message<'a>, &'a AppendEntries)> {
+fn accepted_appends<'a>(step: &Step<'a>) -> impl Iterator<Item = (ServerMessage<'a>, &'a AppendEntries)> {
     step.exchanges().filter_map(|(request, reply)| {
         let Content::AppendEntries(append) = request.content else { return None };
         (append.term == step.term() && reply.acknowledges().is_some()).then_some((request, append))
@@ -555,9 +558,9 @@ fn entry_at(values: &Values, index: u64) -> String {
 }
 
 /// The handler's line that changed the log, or the handler itself if the log is the same.
-fn log_change(step: &Step<'_>, request: Message<'_>) -> Origin {
+fn log_change(step: &Step<'_>, request: ServerMessage<'_>) -> Origin {
     if step.before.log == step.after.log {
-        request.handler()
+        Origin::handler(request.event)
     } else {
         step.write(Variable::Log, WriteFault::Handler)
     }

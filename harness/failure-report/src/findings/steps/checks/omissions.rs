@@ -11,7 +11,7 @@ use test_cluster::rule::Rule;
 use test_cluster::text::seconds;
 
 use crate::findings::steps::doubt::{Doubt, DoubtKind};
-use crate::findings::steps::step::Message;
+use test_cluster::events::ServerMessage;
 
 /// A field of [`labnode::Variables`].
 struct Field {
@@ -185,11 +185,14 @@ fn has_event(step: &Transition, is_wanted: impl Fn(&EventKind) -> bool) -> bool 
 
 /// Whether the server has sent or received such a message.
 fn has_message(step: &Transition, is_wanted: impl Fn(&Content) -> bool) -> bool {
-    step.events.iter().filter_map(Message::of).any(|message| is_wanted(message.content))
+    step.events.iter().filter_map(ServerMessage::of).any(|message| is_wanted(message.content))
 }
 
 fn has_sent(step: &Transition, is_wanted: impl Fn(&Content) -> bool) -> bool {
-    step.events.iter().filter_map(Message::of).any(|message| message.is_sent() && is_wanted(message.content))
+    step.events
+        .iter()
+        .filter_map(ServerMessage::of)
+        .any(|message| message.is_sent() && is_wanted(message.content))
 }
 
 fn uses_term(step: &Transition) -> Option<&'static str> {

@@ -7,7 +7,8 @@ use super::log::only_append;
 use super::{Check, Harm, Severity, Wrong};
 use crate::facts::variable::Variable;
 use crate::findings::finding::{Origin, WriteFault};
-use crate::findings::steps::step::{Message, Step};
+use crate::findings::steps::step::Step;
+use test_cluster::events::ServerMessage;
 
 pub(super) const PROGRESS_NOT_HELD: Check = Check {
     name: "progress_not_held",
@@ -27,7 +28,7 @@ fn progress_not_held(step: &Step<'_>) -> Option<Wrong> {
     }) else {
         return None; // The step has not used them.
     };
-    let (peer, servers) = (request.peer, step.trace.servers);
+    let (peer, servers) = (request.peer(), step.trace.servers);
     let (next, matched) = (&step.after.next_index, &step.after.match_index);
     let has_wrong_length = [next, matched].iter().any(|list| !list.is_empty() && list.len() != servers);
     let begins_at_zero = step.takes_lead && next.get(peer) == Some(&0);
@@ -73,8 +74,8 @@ fn match_not_acknowledged(step: &Step<'_>) -> Option<Wrong> {
 
 /// A reply with added fields may tell the follower's commit index, up to which all logs agree.
 fn may_have_told_commit(step: &Step<'_>, follower: usize, index: u64) -> bool {
-    let is_answer = |message: &Message<'_>| {
-        message.peer == follower && message.asked_in() == step.term() && !message.is_vote()
+    let is_answer = |message: &ServerMessage<'_>| {
+        message.peer() == follower && message.asked_in() == step.term() && !message.is_vote()
     };
     step.known.arrived.iter().any(is_answer)
         && step.earlier().any(|other| other.life.server == follower && other.to.values.commit_index >= index)
@@ -107,8 +108,8 @@ fn next_out_of_range(step: &Step<'_>) -> Option<Wrong> {
             // No line has written next_index, so the mistake is an omission in the handler of the reply.
             step.arrived
                 .iter()
-                .rfind(|reply| reply.peer == peer)
-                .map_or(Origin::Unknown, |reply| reply.handler())
+                .rfind(|reply| reply.peer() == peer)
+                .map_or(Origin::Unknown, |reply| Origin::handler(reply.event))
         };
         let and_match =
             shown_match.map(|matched| format!("match_index[{peer}] = {matched} and ")).unwrap_or_default();
@@ -232,7 +233,7 @@ fn commit_not_followed(step: &Step<'_>) -> Option<Wrong> {
     };
     let (told, own) = (append.leader_commit.min(append.last_index()), step.after.commit_index);
     (own.max(step.after.snapshot_index) < told).then(|| Wrong {
-        origin: request.handler(),
+        origin: Origin::handler(request.event),
         action: format!("was told that index {told} is committed, and left commit_index at {own}"),
     })
 }
@@ -334,7 +335,7 @@ fn progress_write(step: &Step<'_>, variable: Variable) -> Origin {
         Some(written) => step.write(written, WriteFault::Nearby),
         None => {
             let last_vote = step.known.arrived.iter().rfind(|message| message.is_vote());
-            last_vote.map_or(Origin::Unknown, Message::handler)
+            last_vote.map_or(Origin::Unknown, |message| Origin::handler(message.event))
         }
     }
 }

@@ -7,7 +7,8 @@ use test_cluster::events::Content;
 use test_cluster::oracles::rules;
 
 use super::Harm;
-use crate::findings::steps::step::{Message, Step, Trace};
+use crate::findings::steps::step::{Step, Trace};
+use test_cluster::events::ServerMessage;
 
 /// A leader is steady if followers have replied to it for this long at the failure: several election timeouts.
 const STEADY_TERM: Duration = Duration::from_secs(2);
@@ -71,7 +72,7 @@ impl Recovery {
 fn has_steady_leader(trace: &Trace<'_>, end: Duration) -> bool {
     // For each term, the time of its leader's first reply from a follower, and the followers that replied recently.
     let mut terms = BTreeMap::new();
-    for reply in trace.steps.iter().flat_map(|step| &step.events).filter_map(Message::of) {
+    for reply in trace.steps.iter().flat_map(|step| &step.events).filter_map(ServerMessage::of) {
         let is_to_leader =
             matches!(reply.request, Some(Content::AppendEntries(_) | Content::InstallSnapshot(_)));
         if reply.is_sent() || !is_to_leader || reply.content.term() > Some(reply.asked_in()) {
@@ -79,7 +80,7 @@ fn has_steady_leader(trace: &Trace<'_>, end: Duration) -> bool {
         }
         let (_, followers) = terms.entry(reply.asked_in()).or_insert((reply.event.at, BTreeSet::new()));
         if reply.event.at + RECENTLY >= end {
-            followers.insert(reply.peer);
+            followers.insert(reply.peer());
         }
     }
     terms.last_key_value().is_some_and(|(_, (since, followers))| {

@@ -42,6 +42,11 @@
 //!
 //! Only the harness's own tests use this module. Its functions are generic or `#[inline]`, and it has no `static`, so
 //! that a student's build makes no machine code for it.
+#![allow(
+    dead_code,
+    unreachable_pub,
+    reason = "the unit tests of four crates include this file, and use parts of it"
+)]
 
 use std::fmt::{self, Write};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! [`Failure`]: a failed test whose report may still be needed, with all that it takes to repeat its run.
+//! [`FailedTest`]: a failed test whose report may still be needed, with all that it takes to repeat its run.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ const LONG_SWITCHES: u64 = 20_000;
 
 /// The first failing seed of a test. Its outcome always has a summary.
 #[derive(Clone, Debug)]
-pub(super) struct Failure {
+pub(super) struct FailedTest {
     /// The full name.
     pub(super) test: String,
     pub(super) seed: u64,
@@ -23,12 +23,18 @@ pub(super) struct Failure {
     ran: Ran,
 }
 
-impl Failure {
-    pub(super) fn new(runs: Runs, mut ran: Ran) -> Failure {
+impl FailedTest {
+    pub(super) fn new(runs: Runs, mut ran: Ran) -> FailedTest {
         // Without a summary, a repetition would add nothing.
         ran.outcome.is_draft &= ran.outcome.summary.is_some();
         ran.outcome.summary = Some(ran.summary_or_first_line());
-        Failure { test: runs.children.test.clone(), seed: ran.outcome.seed, output: String::new(), runs, ran }
+        FailedTest {
+            test: runs.children.test.clone(),
+            seed: ran.outcome.seed,
+            output: String::new(),
+            runs,
+            ran,
+        }
     }
 
     pub(super) fn summary(&self) -> &FailureSummary {
@@ -75,23 +81,23 @@ impl Failure {
         })
     }
 
-    /// Repeats the run for the files of its report, with the result of the [`search`](Failure::search).
+    /// Repeats the run for the files of its report, with the result of the [`search`](FailedTest::search).
     pub(super) fn write_report(&mut self) {
         self.runs.write_report(&mut self.ran);
     }
 }
 
 #[cfg(test)]
-impl Failure {
-    pub(super) fn invented(test: &str, switches: u64, summary: FailureSummary) -> Failure {
+impl FailedTest {
+    pub(super) fn invented(test: &str, switches: u64, summary: FailureSummary) -> FailedTest {
         let (mut runs, mut ran) = (Runs::default(), Ran::default());
         runs.children.test = test.to_owned();
         (ran.finished.switches, ran.finished.text) = (switches, format!("the report of {test}\n"));
         (ran.outcome.seed, ran.outcome.summary) = (7, Some(summary));
-        Failure::new(runs, ran)
+        FailedTest::new(runs, ran)
     }
 
-    pub(super) fn with_cause(mut self) -> Failure {
+    pub(super) fn with_cause(mut self) -> FailedTest {
         self.summary_mut().has_cause = true;
         self
     }

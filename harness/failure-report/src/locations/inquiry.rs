@@ -1,4 +1,4 @@
-//! [`Request`]: what one run of a failure asks the next one to record.
+//! [`Inquiry`]: what one run of a failure asks the next one to record.
 
 use std::ops::Range;
 
@@ -8,7 +8,7 @@ use test_cluster::events::Values;
 use crate::facts::variable::Variable;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Request {
+pub(super) struct Inquiry {
     pub(super) variables: Variables,
     /// Record the lines that run before these events.
     pub(super) lines: Range<u64>,
@@ -44,12 +44,12 @@ pub(super) struct Watchpoint {
     /// The step, in nanoseconds of [`labsim::now`].
     pub(super) during: Range<u64>,
     pub(super) variable: Variable,
-    pub(super) goal: Goal,
+    pub(super) goal: WatchedValue,
 }
 
 /// The state of the variable for which a watchpoint waits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Goal {
+pub(super) enum WatchedValue {
     Value(String),
     /// The log lacks the entry with this index and term.
     Lacks(u64, u64),
@@ -58,19 +58,19 @@ pub(super) enum Goal {
 impl Watchpoint {
     pub(super) fn is_reached(&self, values: &Values) -> bool {
         match &self.goal {
-            Goal::Value(value) => self.variable.of(values) == *value,
-            Goal::Lacks(index, term) => !values.has(*index, *term),
+            WatchedValue::Value(value) => self.variable.of(values) == *value,
+            WatchedValue::Lacks(index, term) => !values.has(*index, *term),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use test_cluster::events::script::Script;
+    use crate::script::Script;
 
     use super::*;
 
-    fn watchpoint(goal: Goal) -> Watchpoint {
+    fn watchpoint(goal: WatchedValue) -> Watchpoint {
         Watchpoint { server: 1, during: 5..9, variable: Variable::Log, goal }
     }
 
@@ -78,9 +78,10 @@ mod tests {
     fn a_deletion_is_seen_at_the_cut_and_not_at_the_last_append() {
         let script = Script::of("servers 1\nshows 0 log 1,1,1\nshows 0 log 1\nshows 0 log 1,1");
         let steps = &script.recorder.inspection().steps;
-        let first =
-            |goal: Goal| steps.iter().position(|step| watchpoint(goal.clone()).is_reached(&step.to.values));
-        assert_eq!(first(Goal::Lacks(3, 1)), Some(1));
-        assert_eq!(first(Goal::Value("[1-2 of term 1]".to_owned())), Some(2));
+        let first = |goal: WatchedValue| {
+            steps.iter().position(|step| watchpoint(goal.clone()).is_reached(&step.to.values))
+        };
+        assert_eq!(first(WatchedValue::Lacks(3, 1)), Some(1));
+        assert_eq!(first(WatchedValue::Value("[1-2 of term 1]".to_owned())), Some(2));
     }
 }
