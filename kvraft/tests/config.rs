@@ -16,7 +16,7 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-use labtest::{NodeContext, Run, Task, TestName};
+use labtest::{NodeContext, Run, TestName};
 use linearizability::models::KvStore;
 pub(crate) use service_testbed::kv::appends;
 pub(crate) use service_testbed::limits::{RAFT_STATE, THREADS_END};
@@ -128,6 +128,8 @@ impl Deref for Config {
     }
 }
 
+service_testbed::impl_spawn!(Config);
+
 impl Config {
     fn new(run: &Run, name: TestName, setting: Setting) -> Config {
         let setup = Setup { decoder: adapter::decode, ..Setup::new(setting.servers, setting.net) };
@@ -138,15 +140,6 @@ impl Config {
         let clerks = Clerks::new(&testbed, name);
         testbed.start_all();
         Config { testbed, clerks, setting }
-    }
-
-    /// Runs `f` at the same time as the rest of the test.
-    pub(crate) fn spawn<T: Send + 'static>(
-        &self,
-        name: impl Into<String>,
-        f: impl FnOnce(&Config) -> T + Send + 'static,
-    ) -> Task<T> {
-        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     /// Takes control of the network. Messages without a rule are delivered.

@@ -242,8 +242,8 @@ fn a_get_of_the_minority_that_does_not_complete_is_noticed() {
     failed.says(&["has not returned within 30 s"]);
 }
 
-/// This also works if no other clerk waits. The report shows what the clerk waits for, since when, which
-/// servers it can reach, and what it has tried.
+/// This also works if no other clerk waits. The report shows what the clerk waits for, since when, and which
+/// servers it can reach.
 #[test]
 fn an_operation_that_does_not_return_is_reported_with_all_that_is_known() {
     let failed = FailedRun::of(with_clerks(students), |cfg| {
@@ -257,7 +257,6 @@ fn an_operation_that_does_not_return_is_reported_with_all_that_is_known() {
         "in phase \"no server can be reached\"",
         "clerk B waits for get(k) since 0.",
         "it reaches no server",
-        "could not reach it: the link between them is cut",
     ];
     failed.says(&parts);
 }

@@ -11,7 +11,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use labrpc::{Envelope, Fate, Faults, Kind};
-use labtest::{Run, Task, TestName, rules};
+use labtest::{Run, TestName, rules};
 use service_testbed::limits::LEADER;
 pub(crate) use service_testbed::limits::MESSAGE;
 pub(crate) use service_testbed::mixed_faults::STORM;
@@ -85,21 +85,14 @@ pub(crate) fn groups(ids: &[u64]) -> BTreeMap<u64, Vec<String>> {
     ids.iter().map(|&id| (id, ["a", "b", "c"].map(|server| format!("{server}{id}")).to_vec())).collect()
 }
 
+service_testbed::impl_spawn!(Config);
+
 impl Config {
     fn new(run: &Run, faults: Faults, record: fn(&Run) -> Configurations) -> Config {
         let setup = Setup { faults, decoder: adapter::decode, ..Setup::new(SERVERS, Net::Near) };
         let testbed = Testbed::new(run, setup, adapter::server);
         testbed.start_all();
         Config { testbed, configurations: Arc::new(record(run)), watchdog: Watchdog::start(run) }
-    }
-
-    /// Runs `f` at the same time as the rest of the test.
-    pub(crate) fn spawn<T: Send + 'static>(
-        &self,
-        name: impl Into<String>,
-        f: impl FnOnce(&Config) -> T + Send + 'static,
-    ) -> Task<T> {
-        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     /// Makes a clerk that reaches all servers.

@@ -12,23 +12,21 @@ mod message_control;
 mod owners;
 pub(crate) mod play;
 mod probe;
-mod waiting_report;
+mod shard_table;
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
-use std::time::Duration;
 
 use labrpc::Faults;
-use labtest::{Run, Task, TestName, rules};
+use labtest::{Run, TestName};
 use linearizability::models::KvStore;
 use parking_lot::Mutex;
 pub(crate) use service_testbed::kv::appends;
-use service_testbed::limits::LEADER;
 pub(crate) use service_testbed::limits::OPERATION;
 pub(crate) use service_testbed::mixed_faults::{Client, STORM, kv_operations};
-use service_testbed::shards::Configurations;
-use service_testbed::{Actor, Cast, ClerkHistory, Groups, Partitioning, Setup, Testbed, Watchdog, kv};
+use service_testbed::shards::{Configurations, ShardedTestbed};
+use service_testbed::{Actor, ClerkHistory, Groups, RecentCalls, Setup, Testbed, Watchdog, kv};
 pub(crate) use service_testbed::{AnyServer as Server, Endpoint, NO_SNAPSHOTS, Net, Workers};
 use shardctrler::{Config as Configuration, SHARDS};
 
@@ -38,7 +36,7 @@ use hand_overs::LastContact;
 pub(crate) use hand_overs::ask_each_shard;
 pub(crate) use message_control::{End, Letter};
 use owners::Owners;
-use waiting_report::WaitingReport;
+use shard_table::ShardTable;
 
 /// The ids of the groups.
 pub(crate) const GROUPS: [u64; 3] = [100, 101, 102];
@@ -64,12 +62,13 @@ const SEEDS: u32 = 5;
 /// The controller, the groups and the clerks under test. Clones refer to the same ones.
 #[derive(Clone)]
 pub(crate) struct Config {
-    testbed: Testbed<Server>,
+    testbed: ShardedTestbed,
     configurations: Arc<Configurations>,
     watchdog: Watchdog,
     history: Arc<ClerkHistory<KvStore>>,
     owners: Arc<Owners>,
-    waiting: Arc<WaitingReport>,
+    /// The calls of each clerk to groups.
+    calls: Arc<RecentCalls<usize>>,
     last_contact: Arc<LastContact>,
     /// The clerk of the controller with which the test changes the configuration.
     admin: Arc<Mutex<Admin>>,
@@ -78,20 +77,11 @@ pub(crate) struct Config {
 
 /// Tests use the test bed directly for servers and links, and its run for phases, checks and time.
 impl Deref for Config {
-    type Target = Testbed<Server>;
+    type Target = ShardedTestbed;
 
-    fn deref(&self) -> &Testbed<Server> {
+    fn deref(&self) -> &ShardedTestbed {
         &self.testbed
     }
-}
-
-fn cast() -> Cast {
-    let actor = |server| match SERVERS.id_of(server) {
-        CONTROLLER => Actor::replica(server, "controller"),
-        id => Actor::replica(server, &format!("group {id}")),
-    };
-    let partitioning = Some(Partitioning { noun: "shard", of_key: shard_of });
-    Cast { partitioning, ..Cast::of((0..SERVERS.servers()).map(actor)) }
 }
 
 /// Runs a test in which the groups make a snapshot when their Raft state has `limit` bytes.
@@ -129,6 +119,8 @@ fn run(
     });
 }
 
+service_testbed::impl_spawn!(Config);
+
 impl Config {
     fn new(
         run: &Run,
@@ -140,43 +132,26 @@ impl Config {
     ) -> Config {
         let setup = Setup { decoder: adapter::decode, ..Setup::in_groups(SERVERS, net) };
         let testbed = Testbed::new(run, setup, move |context| adapter::server(context, limit));
-        run.set_cast(cast);
+        // The timeline shows the notes of this topic.
+        let testbed =
+            ShardedTestbed::new(testbed, |server| Actor::replica(server, "controller"), shard_of, "note");
         let servers = || started.iter().copied().flat_map(members);
         servers().for_each(|server| testbed.cluster().start(server));
         servers().for_each(|server| testbed.cluster().connect(server));
         let configurations = Arc::new(record(run));
         let watchdog = Watchdog::start(run);
         let owners = Owners::watch(testbed.network());
-        let waiting = WaitingReport::watch(run, testbed.network(), &configurations);
+        let calls = RecentCalls::watch(run, testbed.network(), |caller, called| {
+            caller.clerk().filter(|_| matches!(End::of(called), End::Member(..)))
+        });
+        run.attach(Arc::new(ShardTable(configurations.clone())));
         let last_contact = LastContact::watch(run, testbed.network());
-        let history = ClerkHistory::new(&testbed, name, |_| None);
+        let history = ClerkHistory::new(&testbed, name);
         let clients = testbed.other_host("admin");
         let clerk = service_testbed::Deferred::new(move || adapter::controller_clerk(&clients));
         let admin = Admin::new("the test".to_owned(), clerk, CONTRACT, &configurations, &watchdog);
         let admin = Arc::new(Mutex::new(admin));
-        Config { testbed, configurations, watchdog, history, owners, waiting, last_contact, admin, limit }
-    }
-
-    /// Records an event next to the history of the clerks, and as a note that the timeline shows.
-    fn note(&self, what: impl Into<String>) {
-        let what = what.into();
-        log::info!(target: "note", "{what}");
-        self.history.mark(&what);
-    }
-
-    // Time, threads and random numbers.
-
-    pub(crate) fn sleep_ms(&self, ms: u64) {
-        self.sleep(Duration::from_millis(ms));
-    }
-
-    /// Runs `f` at the same time as the rest of the test.
-    pub(crate) fn spawn<T: Send + 'static>(
-        &self,
-        name: impl Into<String>,
-        f: impl FnOnce(&Config) -> T + Send + 'static,
-    ) -> Task<T> {
-        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
+        Config { testbed, configurations, watchdog, history, owners, calls, last_contact, admin, limit }
     }
 
     // The configuration.
@@ -208,7 +183,7 @@ impl Config {
         let now = admin.latest();
         let config = configuration(&now);
         self.owners.changed(&config);
-        self.note(format!("{what}: {config}"));
+        self.announce(format!("{what}: {config}"));
         now
     }
 
@@ -221,19 +196,17 @@ impl Config {
 
     /// Shuts down all servers of a group.
     pub(crate) fn shut_down(&self, id: u64) {
-        self.note(format!("group {id} is shut down"));
-        members(id).for_each(|server| self.cluster().crash(server));
+        self.shut_down_group(id);
     }
 
     /// Starts all servers of a group from their disks.
     pub(crate) fn start(&self, id: u64) {
-        self.note(format!("group {id} starts"));
-        members(id).for_each(|server| self.start_server(server));
+        self.start_group(id);
     }
 
     /// Crashes one server. Its disk stays.
     pub(crate) fn shut_down_server(&self, server: usize) {
-        self.note(format!("server {server} crashes"));
+        self.announce(format!("server {server} crashes"));
         self.cluster().crash(server);
     }
 
@@ -251,27 +224,6 @@ impl Config {
             text += ". All groups have left since its last write";
         }
         text
-    }
-
-    /// The server that leads a group. Fails if there is no leader within [`LEADER`].
-    #[track_caller]
-    pub(crate) fn leader(&self, id: u64) -> usize {
-        let Some(leader) = self.wait_for_leader(id) else {
-            self.fail_under(&rules::NO_AGREEMENT, format!("group {id} elected no leader within {LEADER}"))
-        };
-        leader
-    }
-
-    /// Cuts a server off from the others of its group, but not from clerks and other groups.
-    pub(crate) fn cut_off_from_group(&self, server: usize) {
-        self.note(format!("server {server} is cut off from its group"));
-        self.set_group_links(server, false);
-    }
-
-    /// Connects the server with its group again.
-    pub(crate) fn join_with_group(&self, server: usize) {
-        self.note(format!("server {server} is back in its group"));
-        self.set_group_links(server, true);
     }
 
     /// Fails if a Raft log was not trimmed, or if a group has made a snapshot although it should make none.

@@ -24,8 +24,6 @@ use crate::wording::call_text;
 
 /// Number of waiting clerks that a report names.
 const CLERKS_NAMED: usize = 5;
-/// Number of waiting clerks whose calls a report lists.
-const CLERKS_DETAILED: usize = 2;
 
 /// The clerks of a service whose answers must fit the model `M`.
 pub struct Clerks<M: Recordable> {
@@ -63,7 +61,7 @@ impl<M: Recordable> Clerks<M> {
             run: run.clone(),
             network: SharedNetwork::of(testbed.cluster()),
             hosts: testbed.hosts().clone(),
-            history: ClerkHistory::new(testbed, name, |_| None),
+            history: ClerkHistory::new(testbed, name),
             calls: RecentCalls::watch(run, testbed.network(), |caller, _| caller.clerk()),
             watchdog: Watchdog::start(run),
             operations: Mutex::new(Operations { waiting: BTreeMap::new(), done: 0 }),
@@ -98,7 +96,11 @@ impl<M: Recordable> Clerks<M> {
     /// they show nothing.
     pub fn why_unanswered(&self) -> String {
         let longest = observe(|| self.waiting().first().map(|(clerk, ..)| *clerk));
-        let why = longest.and_then(|clerk| self.calls.why_unanswered(clerk, Endpoint::Clerk(clerk)));
+        longest.map_or_else(String::new, |clerk| self.why_waiting(clerk))
+    }
+
+    fn why_waiting(&self, clerk: usize) -> String {
+        let why = observe(|| self.calls.why_unanswered(clerk, &clerk_name(clerk)));
         why.map_or_else(String::new, |why| format!(": {why}"))
     }
 
@@ -124,10 +126,7 @@ impl<M: Recordable> Clerks<M> {
 
     fn overdue(&self, clerk: usize, input: &M::Input, pending: Pending) -> String {
         let (operation, name) = (call_text::<M>(input), clerk_name(clerk));
-        let why = self
-            .calls
-            .why_unanswered(clerk, Endpoint::Clerk(clerk))
-            .map_or_else(String::new, |why| format!(": {why}"));
+        let why = self.why_waiting(clerk);
         let (place, limit) = (pending.shown_place(", called at ", ","), PATIENCE.as_secs());
         format!("{operation} of {name}{place} has not returned within {limit} s{why}")
     }
@@ -142,7 +141,7 @@ impl<M: Recordable> Subject for Clerks<M> {
         }
         observe(|| {
             let (waiting, mut out) = (self.waiting(), String::new());
-            for (rank, (clerk, operation, pending)) in waiting.iter().take(CLERKS_NAMED).enumerate() {
+            for (clerk, operation, pending) in waiting.iter().take(CLERKS_NAMED) {
                 let _ = writeln!(
                     out,
                     "{} waits for {operation} since {}{}{}",
@@ -151,9 +150,6 @@ impl<M: Recordable> Subject for Clerks<M> {
                     pending.shown_place(" (", ")"),
                     self.cut_links(*clerk)
                 );
-                if rank < CLERKS_DETAILED {
-                    out += &self.calls.report(*clerk);
-                }
             }
             if waiting.len() > CLERKS_NAMED {
                 let _ = writeln!(out, "(and {})", count(waiting.len() - CLERKS_NAMED, "more clerk"));
@@ -230,7 +226,7 @@ impl<M: Recordable> Clerk<M> {
 
 impl<M: Recordable> Drop for Clerk<M> {
     fn drop(&mut self) {
-        // If the clerk's thread fails the test, the report must still list the clerk's calls.
+        // If the clerk's thread fails the test, the report must still describe the clerk's calls.
         if !thread::panicking() {
             self.clerks.calls.forget(self.number());
         }

@@ -116,10 +116,7 @@ pub struct ClerkHistory<M: Recordable> {
     name: TestName,
     /// Only observers lock this field, so the thread that holds the lock is never stopped.
     recording: Mutex<Recording<M>>,
-    why_twice: Explanation<M::Input>,
 }
-
-type Explanation<I> = Box<dyn Fn(&I) -> Option<String> + Send + Sync>;
 
 struct Recording<M: Recordable> {
     recorder: Recorder<M::Input, Stored<M>>,
@@ -146,15 +143,10 @@ pub struct ClerkLog<M: Recordable> {
 }
 
 impl<M: Recordable> ClerkHistory<M> {
-    /// Begins the history of the test `name`, with the [notes](Testbed::note) of its test bed. `why_twice` may
-    /// explain why an operation was executed twice.
-    pub fn new<N: Node>(
-        testbed: &Testbed<N>,
-        name: TestName,
-        why_twice: impl Fn(&M::Input) -> Option<String> + Send + Sync + 'static,
-    ) -> Arc<ClerkHistory<M>> {
-        let (run, why_twice) = (Run::clone(testbed), Box::new(why_twice));
-        let history = Arc::new(ClerkHistory { run, name, recording: Mutex::default(), why_twice });
+    /// Begins the history of the test `name`, with the [notes](test_runner::testbed::BaseTestbed::note) of its test bed.
+    pub fn new<N: Node>(testbed: &Testbed<N>, name: TestName) -> Arc<ClerkHistory<M>> {
+        let run = Run::clone(testbed);
+        let history = Arc::new(ClerkHistory { run, name, recording: Mutex::default() });
         let (marked, judged) = (history.clone(), history.clone());
         testbed.on_note(move |text| marked.mark(text));
         testbed.judge_afterwards(move || judged.judge());
@@ -168,7 +160,7 @@ impl<M: Recordable> ClerkHistory<M> {
     }
 
     /// Records an event next to the operations.
-    pub fn mark(&self, text: &str) {
+    fn mark(&self, text: &str) {
         observe(|| self.recording.lock().recorder.mark(format!("{}: {text}", seconds(self.run.elapsed()))));
     }
 
@@ -194,8 +186,6 @@ impl<M: Recordable> ClerkHistory<M> {
         let core: Vec<usize> = violation.core.iter().copied().chain(twice).collect();
         let core = in_event_stream(&history, &core, &event_numbers);
         let rule = if twice.is_some() { &EXECUTED_ONCE } else { &LINEARIZABLE };
-        let why = twice.and_then(|place| (self.why_twice)(&history.operations()[place].input));
-        let text = why.map_or_else(|| text.clone(), |why| text.replacen('\n', &format!(". {why}\n"), 1));
         Err(Violation { text, rule: Some(rule), core, file, ..Violation::default() })
     }
 

@@ -46,9 +46,9 @@
 //! | test a store with get, put and append | [`kv`] |
 //! | test a store whose puts name a version | [`versioned`] |
 //! | run the tests that both kinds of replicated store share | [`scenarios`] |
-//! | test a shard controller | [`shards`] |
+//! | test a shard controller, or a store with several groups | [`shards`] |
 //!
-//! The kit imports no lab. Suites pass it the functions of their lab's contract. The suites of labs 0 and 2 do not
+//! This crate imports no lab. Suites pass it the functions of their lab's contract. The suites of labs 0 and 2 do not
 //! use it, so that a student's first build does not include the linearizability checker.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -86,9 +86,10 @@ pub use hosts::Host;
 pub use load::{Round, Stop, Workers, spawn_with};
 pub use message_control::{End, HeldMessages, MessageControl};
 pub use recent_calls::RecentCalls;
-pub use setup::{ELECTION, NO_SNAPSHOTS, Net, Setup};
+pub use setup::{NO_SNAPSHOTS, Setup};
 pub use test_cluster::wording::{LATE_COPY, clerk_name};
 pub use test_runner::events::{Actor, Cast, Endpoint, Groups, Partitioning, raft_decoder};
+pub use test_runner::testbed::{ELECTION, Net, TOPIC};
 pub use testbed::Testbed;
 pub use watchdog::{PATIENCE, Pending, Watchdog};
 pub use wording::call_text;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use test_runner::{Node, Run, Task};
 
-use crate::setup::ELECTION;
+use crate::ELECTION;
 use crate::testbed::Testbed;
 
 /// Tells threads of the test that they should end. Clones refer to the same signal.
@@ -63,6 +63,23 @@ pub fn spawn_with<C: Clone + Send + 'static, T: Send + 'static>(
 ) -> Task<T> {
     let cfg = cfg.clone();
     run.spawn(name, move || f(&cfg))
+}
+
+/// Gives a suite's `Config` the method `spawn`. A trait would make every file of tests import it.
+#[macro_export]
+macro_rules! impl_spawn {
+    ($config:ty) => {
+        impl $config {
+            /// Runs `f` at the same time as the rest of the test.
+            pub(crate) fn spawn<T: Send + 'static>(
+                &self,
+                name: impl Into<String>,
+                f: impl FnOnce(&Self) -> T + Send + 'static,
+            ) -> ::labtest::Task<T> {
+                $crate::spawn_with(self, self, name.into(), Box::new(f))
+            }
+        }
+    };
 }
 
 /// A period in which workers keep a service busy, and the faults that happen meanwhile.

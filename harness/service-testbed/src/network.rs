@@ -1,4 +1,4 @@
-//! [`SharedNetwork`]: a cluster's network, for the parts of the kit that need not know the type of its servers.
+//! [`SharedNetwork`]: a cluster's network, for the parts of this crate that need not know the type of its servers.
 
 use std::ops::Deref;
 use std::sync::Arc;

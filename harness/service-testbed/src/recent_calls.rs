@@ -1,13 +1,13 @@
-//! [`RecentCalls`]: the last calls of each caller and their results, for the report of a clerk that waits.
+//! [`RecentCalls`]: the last calls of each caller and their results, for the sentence that says why a caller waits.
+//!
+//! The report's trail lists the calls themselves.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labrpc::{CallId, Envelope, Event, Kind, MessageId, Method, Network, Observer, Reason, Step};
+use labrpc::{CallId, Envelope, Event, Kind, MessageId, Method, Network, Observer, Step};
 use parking_lot::Mutex;
-use test_cluster::wording::machine_name;
 use test_runner::events::Endpoint;
 use test_runner::{Run, observe, seconds};
 
@@ -24,7 +24,7 @@ const LONG: Duration = Duration::from_millis(2500);
 /// A call that takes this long is reported as slow. Without losses, a call takes less.
 const SLOW: Duration = Duration::from_millis(100);
 
-/// Remembers the last calls of each caller. A `C` identifies a caller, such as a clerk or a group.
+/// Remembers the last calls of each caller. A `C` identifies a caller, such as a clerk.
 pub struct RecentCalls<C> {
     run: Run,
     caller: fn(Endpoint, Endpoint) -> Option<C>,
@@ -47,10 +47,15 @@ struct Call {
 }
 
 enum Progress {
-    UnderWay,
-    Handled { since: Duration },
-    Lost { kind: Kind, why: Reason, at: Duration },
-    Answered { at: Duration, size: usize, bytes: Option<Vec<u8>> },
+    /// The call is under way or lost, or its reply is too long to be a refusal.
+    Unknown,
+    Handled {
+        since: Duration,
+    },
+    Answered {
+        at: Duration,
+        bytes: Vec<u8>,
+    },
 }
 
 impl<C: Ord + Send + 'static> RecentCalls<C> {
@@ -77,28 +82,10 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
         observe(|| self.seen.lock().last.remove(&caller));
     }
 
-    /// The servers that a caller has called last.
-    pub fn called(&self, caller: C) -> Vec<Endpoint> {
-        observe(|| self.seen.lock().last.get(&caller).into_iter().flatten().map(|call| call.to).collect())
-    }
-
-    /// The last calls of a caller, one on each line.
-    pub fn report(&self, caller: C) -> String {
+    /// The outcome of the last calls of a caller that has waited for long. `None` if they show nothing.
+    pub fn why_unanswered(&self, caller: C, name: &str) -> Option<String> {
         observe(|| {
             let seen = self.seen.lock();
-            let mut out = String::new();
-            for call in seen.last.get(&caller).into_iter().flatten() {
-                let Call { to, method, at, .. } = call;
-                let _ = writeln!(out, "  {:>9}  {method} to {to}: {}", seconds(*at), call.progress());
-            }
-            if out.is_empty() { "  it has made no call\n".to_string() } else { out }
-        })
-    }
-
-    /// The outcome of the last calls of a caller that has waited for long. `None` if they show nothing.
-    pub fn why_unanswered(&self, caller: C, name: Endpoint) -> Option<String> {
-        observe(|| {
-            let (seen, name) = (self.seen.lock(), machine_name(&name.to_string()));
             let last = seen.last.get(&caller)?;
             let newest = last.back()?;
             if let Progress::Handled { since } = newest.progress {
@@ -112,18 +99,11 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             }
             let mut answers: BTreeMap<Endpoint, String> = BTreeMap::new();
             for call in last {
-                match &call.progress {
-                    Progress::Answered { at, bytes, .. } => {
-                        // A long reply, such as a configuration, is not a refusal, so skip it.
-                        let Some(bytes) = bytes else { continue };
-                        let answer = call.decode(bytes)?;
-                        let took = at.saturating_sub(call.at);
-                        let took =
-                            if took < SLOW { String::new() } else { format!(" after {}", seconds(took)) };
-                        answers.insert(call.to, format!("{answer}{took}"));
-                    }
-                    Progress::UnderWay | Progress::Handled { .. } | Progress::Lost { .. } => {}
-                }
+                let Progress::Answered { at, bytes } = &call.progress else { continue };
+                let answer = call.decode(bytes)?;
+                let took = at.saturating_sub(call.at);
+                let took = if took < SLOW { String::new() } else { format!(" after {}", seconds(took)) };
+                answers.insert(call.to, format!("{answer}{took}"));
             }
             let is_held = |call: &&Call| {
                 matches!(call.progress, Progress::Handled { since } if self.run.elapsed() >= since + SLOW)
@@ -139,31 +119,6 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
 }
 
 impl Call {
-    /// Describes the result of the call.
-    fn progress(&self) -> String {
-        match &self.progress {
-            Progress::UnderWay => "under way".to_string(),
-            Progress::Handled { since } => format!("not answered since {}", seconds(*since)),
-            Progress::Lost { kind: Kind::Request, why: Reason::LinkDisabled, .. } => {
-                "could not reach it: the link between them is cut".to_string()
-            }
-            Progress::Lost { kind: Kind::Request, why: Reason::NoServer, .. } => {
-                "could not reach it: it is crashed".to_string()
-            }
-            Progress::Lost { kind: Kind::Request, why, at } => {
-                format!("the request was lost ({why:?}, at {})", seconds(*at))
-            }
-            Progress::Lost { kind: Kind::Reply, why, at } => {
-                format!("was handled, but no answer came ({why:?}, at {})", seconds(*at))
-            }
-            Progress::Answered { at, size, bytes } => {
-                let message = bytes.as_ref().and_then(|bytes| self.decode(bytes));
-                let shown = message.unwrap_or_else(|| format!("{size} bytes"));
-                format!("answered at {}: {shown}", seconds(*at))
-            }
-        }
-    }
-
     fn decode(&self, bytes: &[u8]) -> Option<String> {
         let envelope = Envelope {
             id: MessageId(0),
@@ -197,18 +152,18 @@ impl<C: Ord + Send + 'static> Observer for RecentCalls<C> {
                 if last.len() == REMEMBERED {
                     last.pop_front();
                 }
-                last.push_back(Call { id, to, method, at, progress: Progress::UnderWay });
+                last.push_back(Call { id, to, method, at, progress: Progress::Unknown });
                 return;
             }
             let calls = seen.last.get_mut(&caller).into_iter().flatten();
             let Some(call) = calls.rev().find(|call| call.id == id) else { return };
             call.progress = match (kind, event.step) {
                 (Kind::Request, Step::Delivered) => Progress::Handled { since: at },
-                (Kind::Reply, Step::Delivered) => {
-                    let kept = bytes.filter(|bytes| bytes.len() <= REPLY_BYTES);
-                    Progress::Answered { at, size: event.envelope.size(), bytes: kept.map(<[u8]>::to_vec) }
-                }
-                (kind, Step::Dropped(why)) => Progress::Lost { kind, why, at },
+                (Kind::Reply, Step::Delivered) => match bytes.filter(|bytes| bytes.len() <= REPLY_BYTES) {
+                    Some(bytes) => Progress::Answered { at, bytes: bytes.to_vec() },
+                    None => Progress::Unknown,
+                },
+                (_, Step::Dropped(_)) => Progress::Unknown,
                 _ => return,
             };
         });

@@ -5,44 +5,20 @@ use std::time::Duration;
 
 use labrpc::{AnyMessage, Faults, Method, NetworkOptions};
 use test_runner::events::{Content, Groups};
-
-/// Time in which a cluster should elect a leader. It is enough for several elections.
-pub const ELECTION: Duration = Duration::from_secs(1);
+use test_runner::testbed::Net;
 
 /// `max_raft_state` for tests in which the service makes no snapshots.
 pub const NO_SNAPSHOTS: Option<usize> = None;
 
-/// The behaviour of the network. A call to an unreachable server fails within 0.1 s.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Net {
-    /// A message takes 1 to 10 ms.
-    ///
-    /// This is longer than the millisecond or so of the Raft tests. With that latency, clerks that work for
-    /// five seconds would make some 5,000 operations, more than they ever could in real time. A solution may
-    /// save its whole log with each entry, and would need minutes for that.
-    Reliable,
-    /// A message takes about 1 ms, as in the Raft tests. For tests that measure time or play one schedule.
-    Near,
-    /// Requests arrive up to 26 ms late, and a tenth of all requests and replies is lost.
-    Unreliable,
-    /// As `Unreliable`, and a tenth of the requests arrives twice, and a tenth 0.2 to 2.2 s late.
-    Overtaking,
-}
-
-impl Net {
-    fn faults(self) -> Faults {
-        match self {
-            Net::Reliable | Net::Near => Faults::reliable(),
-            Net::Unreliable => Faults::unreliable(),
-            Net::Overtaking => Faults { duplicate: 0.1, long_request_delay: 0.1, ..Faults::unreliable() },
-        }
-    }
-
-    fn latency(self) -> RangeInclusive<Duration> {
-        match self {
-            Net::Near => NetworkOptions::default().latency,
-            _ => Duration::from_millis(1)..=Duration::from_millis(10),
-        }
+/// The latency of a message.
+///
+/// It is longer than the millisecond or so of the Raft tests. With that latency, clerks that work for five seconds would
+/// make some 5,000 operations, more than they ever could in real time. A solution may save its whole log with each
+/// entry, and would need minutes for that.
+fn latency(net: Net) -> RangeInclusive<Duration> {
+    match net {
+        Net::Near => NetworkOptions::default().latency,
+        _ => Duration::from_millis(1)..=Duration::from_millis(10),
     }
 }
 
@@ -68,6 +44,6 @@ impl Setup {
 
     /// Several groups on one network, whose messages are not decoded.
     pub fn in_groups(groups: Groups, net: Net) -> Setup {
-        Setup { groups, faults: net.faults(), latency: net.latency(), decoder: |_, _| Content::Other }
+        Setup { groups, faults: net.faults(), latency: latency(net), decoder: |_, _| Content::Other }
     }
 }

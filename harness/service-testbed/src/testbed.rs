@@ -1,21 +1,18 @@
 //! [`Testbed`]: the servers of a test, and everything that a test does to them.
 
-use std::ops::{Deref, Range};
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use labrpc::{Network, NetworkOptions};
-use parking_lot::Mutex;
-use rand::RngExt;
-use rand::rngs::StdRng;
 use test_runner::events::{Cast, Endpoint};
+use test_runner::testbed::{BaseTestbed, ELECTION, new_network};
 use test_runner::{Cluster, Limit, Node, NodeContext, Run, Task, observe, rules, servers};
 
 use crate::hosts::{Host, Hosts};
 use crate::limits::LEADER;
 use crate::network::SharedNetwork;
-use crate::setup::{ELECTION, Setup};
+use crate::setup::Setup;
 
 /// Time between two looks for a leader.
 const LEADER_PAUSE: Duration = ELECTION.checked_div(10).unwrap();
@@ -26,27 +23,16 @@ const LEADER_PAUSE: Duration = ELECTION.checked_div(10).unwrap();
 /// message for the student, at the line of the test.
 #[derive(Clone)]
 pub struct Testbed<N> {
-    run: Run,
-    cluster: Cluster<N>,
-    shared: Arc<Shared>,
-}
-
-struct Shared {
+    base: BaseTestbed<N>,
     hosts: Arc<Hosts>,
-    random: Mutex<StdRng>,
-    was_partitioned: AtomicBool,
-    /// Only observers lock this field.
-    note_takers: Mutex<Vec<NoteTaker>>,
+    was_partitioned: Arc<AtomicBool>,
 }
 
-type NoteTaker = Box<dyn Fn(&str) + Send>;
-
-/// Tests use the run directly for their phases, checks, time and random numbers.
 impl<N> Deref for Testbed<N> {
-    type Target = Run;
+    type Target = BaseTestbed<N>;
 
-    fn deref(&self) -> &Run {
-        &self.run
+    fn deref(&self) -> &BaseTestbed<N> {
+        &self.base
     }
 }
 
@@ -66,54 +52,18 @@ impl<N: Node> Testbed<N> {
         setup: Setup,
         make: Box<dyn Fn(NodeContext) -> N + Send + Sync>,
     ) -> Self {
-        let network = Network::new(NetworkOptions {
-            seed: run.seed(),
-            clock: Cluster::<N>::clock(),
-            latency: setup.latency,
-            ..NetworkOptions::default()
-        });
-        network.set_faults(setup.faults);
+        let network = new_network::<N>(run, setup.latency, setup.faults);
         let cluster = Cluster::in_groups(run, network, setup.groups, make);
         cluster.watch(setup.decoder);
         run.set_cast(Cast::default);
-        let shared = Arc::new(Shared {
-            hosts: Hosts::new(run, SharedNetwork::of(&cluster), cluster.servers()),
-            random: Mutex::new(run.rng("test")),
-            was_partitioned: AtomicBool::new(false),
-            note_takers: Mutex::default(),
-        });
-        Testbed { run: run.clone(), cluster, shared }
+        let hosts = Hosts::new(run, SharedNetwork::of(&cluster), cluster.servers());
+        Testbed { base: BaseTestbed::new(run, cluster), hosts, was_partitioned: observe(Arc::default) }
     }
 
     /// Starts all servers for the first time, and connects them.
     pub fn start_all(&self) {
-        self.all().for_each(|server| self.cluster.start(server));
-        self.all().for_each(|server| self.cluster.connect(server));
-    }
-
-    /// The underlying cluster. Unlike the test bed's functions, its functions record no [notes](Testbed::note).
-    pub fn cluster(&self) -> &Cluster<N> {
-        &self.cluster
-    }
-
-    /// The network of the servers and the clerks.
-    pub fn network(&self) -> &Network {
-        self.cluster.network()
-    }
-
-    /// Number of servers.
-    pub fn servers(&self) -> usize {
-        self.cluster.servers()
-    }
-
-    /// The numbers of all servers.
-    pub fn all(&self) -> Range<usize> {
-        0..self.servers()
-    }
-
-    /// A random number from 0 to `end - 1`.
-    pub fn random_below(&self, end: u64) -> u64 {
-        self.shared.random.lock().random_range(0..end)
+        self.all().for_each(|server| self.cluster().start(server));
+        self.all().for_each(|server| self.cluster().connect(server));
     }
 
     // Time.
@@ -138,36 +88,21 @@ impl<N: Node> Testbed<N> {
         (0..count).take_while(|&round| round == 0 || self.elapsed() < Limit::TEST.duration() / 2)
     }
 
-    // Notes.
-
-    /// Records an event that affects servers or links, in the log and next to the history of the clerks.
-    pub fn note(&self, text: impl AsRef<str>) {
-        let text = text.as_ref();
-        // The harness of lab 2 logs under this name too, and users filter by it.
-        log::info!(target: "suite::config", "{text}");
-        observe(|| self.shared.note_takers.lock().iter().for_each(|take| take(text)));
-    }
-
-    /// Calls `take` with each later note, as an observer.
-    pub(crate) fn on_note(&self, take: impl Fn(&str) + Send + 'static) {
-        observe(|| self.shared.note_takers.lock().push(Box::new(take)));
-    }
-
     // The machines of clerks.
 
     /// Makes the machine of the next clerk, which knows all servers and reaches only these.
     pub fn clerk_host(&self, reach: &[usize]) -> Host {
-        self.shared.hosts.add_clerk(reach)
+        self.hosts.add_clerk(reach)
     }
 
     /// Makes a machine that is no clerk of the service and reaches all servers. Returns its client for each
     /// server.
     pub fn other_host(&self, name: &str) -> Vec<labrpc::Client> {
-        self.shared.hosts.add_other(name)
+        self.hosts.add_other(name)
     }
 
     pub(crate) fn hosts(&self) -> &Arc<Hosts> {
-        &self.shared.hosts
+        &self.hosts
     }
 
     // Links.
@@ -175,9 +110,9 @@ impl<N: Node> Testbed<N> {
     /// Connects all servers with each other, and every clerk with every server.
     pub fn connect_all(&self) {
         self.note("all are connected");
-        self.all().for_each(|server| self.cluster.connect(server));
+        self.all().for_each(|server| self.cluster().connect(server));
         let all: Vec<usize> = self.all().collect();
-        self.shared.hosts.set_reach(|| &all);
+        self.hosts.set_reach(|| &all);
     }
 
     /// Cuts the links between servers of different sides. Clerks still reach the same servers as before.
@@ -185,32 +120,32 @@ impl<N: Node> Testbed<N> {
         let shown: Vec<String> = sides.iter().map(|side| servers(side)).collect();
         self.note(format!("partition: {}", shown.join(" | ")));
         self.expect_partitions();
-        self.cluster.partition(sides);
+        self.cluster().partition(sides);
     }
 
     pub(crate) fn expect_partitions(&self) {
-        self.shared.was_partitioned.store(true, Ordering::SeqCst);
+        self.was_partitioned.store(true, Ordering::SeqCst);
     }
 
     /// Whether the test has ever called [`partition`](Testbed::partition), or has random partitions.
     pub fn was_partitioned(&self) -> bool {
-        self.shared.was_partitioned.load(Ordering::SeqCst)
+        self.was_partitioned.load(Ordering::SeqCst)
     }
 
     /// Decides at random, for each existing clerk, whether it reaches all servers or only those of one side.
     pub fn scatter_clerks(&self, sides: [&[usize]; 2]) {
         let all: Vec<usize> = self.all().collect();
-        self.shared.hosts.set_reach(|| sides.get(self.random_below(4) as usize).copied().unwrap_or(&all));
+        self.hosts.set_reach(|| sides.get(self.random_below(4) as usize).copied().unwrap_or(&all));
     }
 
     /// Opens or cuts the links between a server and the others of its group. Its links to clerks and to other
     /// groups stay as they are.
     pub fn set_group_links(&self, server: usize, open: bool) {
         self.note_fault();
-        let groups = self.cluster.groups();
+        let groups = self.cluster().groups();
         for other in groups.members(groups.id_of(server)).filter(|&other| other != server) {
             for (from, to) in [(server, other), (other, server)] {
-                if let Some(client) = self.cluster.client(from, to) {
+                if let Some(client) = self.cluster().client(from, to) {
                     self.network().enable(&client, open);
                 }
             }
@@ -221,7 +156,7 @@ impl<N: Node> Testbed<N> {
 
     /// The server that leads the highest term of the first group at this moment, if there is one.
     pub fn leader_now(&self) -> Option<usize> {
-        self.cluster.leader(self.cluster.groups().id_of(0))
+        self.cluster().leader(self.cluster().groups().id_of(0))
     }
 
     /// The server that leads the highest term of a group. `None` if there is no leader within [`LEADER`].
@@ -232,7 +167,7 @@ impl<N: Node> Testbed<N> {
     fn demand_leader(&self, group: u64, except: Option<usize>) -> Option<usize> {
         let demand = self.demand(LEADER);
         loop {
-            if let Some(leader) = self.cluster.leader(group).filter(|&leader| Some(leader) != except) {
+            if let Some(leader) = self.cluster().leader(group).filter(|&leader| Some(leader) != except) {
                 demand.met();
                 return Some(leader);
             }
@@ -247,7 +182,7 @@ impl<N: Node> Testbed<N> {
     /// [`LEADER`]. Call it while all servers are connected.
     #[track_caller]
     pub fn leader(&self) -> usize {
-        let Some(leader) = self.wait_for_leader(self.cluster.groups().id_of(0)) else {
+        let Some(leader) = self.wait_for_leader(self.cluster().groups().id_of(0)) else {
             self.fail_under(
                 &rules::NO_AGREEMENT,
                 format!(
@@ -262,7 +197,7 @@ impl<N: Node> Testbed<N> {
     /// none within [`LEADER`]. A write that has returned proves no election, because the clerk may be wrong.
     #[track_caller]
     pub fn successor_of(&self, old: usize) -> usize {
-        if let Some(leader) = self.demand_leader(self.cluster.groups().id_of(0), Some(old)) {
+        if let Some(leader) = self.demand_leader(self.cluster().groups().id_of(0), Some(old)) {
             return leader;
         }
         let text =
@@ -274,7 +209,7 @@ impl<N: Node> Testbed<N> {
     pub fn leads_within(&self, times: u32, pause: Duration, server: usize) -> bool {
         (0..times).any(|_| {
             self.sleep(pause);
-            self.cluster.leader(self.cluster.groups().id_of(server)) == Some(server)
+            self.cluster().leader(self.cluster().groups().id_of(server)) == Some(server)
         })
     }
 
@@ -282,7 +217,7 @@ impl<N: Node> Testbed<N> {
     /// counts as not exercised if that server has stepped down before, or gets no request.
     pub fn ask_old_leader(&self, old: usize, operation: impl FnOnce()) {
         let requests = || self.network().counts(&Endpoint::Server(old).to_string()).delivered;
-        let (leads, before) = (self.cluster.state(old).is_some_and(|state| state.is_leader), requests());
+        let (leads, before) = (self.cluster().state(old).is_some_and(|state| state.is_leader), requests());
         operation();
         self.reached(leads && requests() > before, "no clerk asked the old leader before it stepped down");
     }
@@ -304,64 +239,58 @@ impl<N: Node> Testbed<N> {
     /// Crashes a server. Its disk stays.
     pub fn shut_down(&self, server: usize) {
         self.note(format!("server {server} crashes"));
-        self.cluster.crash(server);
+        self.cluster().crash(server);
     }
 
     /// Like [`shut_down`](Testbed::shut_down), but always calls the server's `kill`. After `shut_down` the
     /// threads may just stop, as when the power is cut.
     pub fn kill(&self, server: usize) {
         self.note(format!("server {server} is killed"));
-        self.cluster.kill(server);
+        self.cluster().kill(server);
     }
 
     /// Starts a server from its disk, but does not connect it.
     pub fn start(&self, server: usize) {
         self.note(format!("server {server} starts"));
-        self.cluster.start(server);
+        self.cluster().start(server);
     }
 
     /// Starts a server from its disk, and connects it.
     pub fn start_server(&self, server: usize) {
-        self.cluster.start(server);
-        self.cluster.connect(server);
+        self.cluster().start(server);
+        self.cluster().connect(server);
     }
 
     /// Stops a server's threads until [`thaw`](Testbed::thaw), like a machine that stalls. Works in virtual
     /// time only.
     pub fn freeze(&self, server: usize) {
         self.note(format!("server {server} stalls"));
-        self.cluster.freeze(server);
+        self.cluster().freeze(server);
     }
 
     /// Ends a [`freeze`](Testbed::freeze).
     pub fn thaw(&self, server: usize) {
         self.note(format!("server {server} goes on"));
-        self.cluster.thaw(server);
+        self.cluster().thaw(server);
     }
 
     /// Makes the threads of a server stall for up to `max`, after one in `one_in` of the schedule's
     /// preemptions. If `one_in` is 0, the stalls end. Works in virtual time only.
     pub fn set_stalls(&self, server: usize, one_in: u32, max: Duration) {
-        self.cluster.set_stalls(server, one_in, max);
+        self.cluster().set_stalls(server, one_in, max);
     }
 
     /// Makes a server's clock run fast by `ppm` parts per million, or slow if `ppm` is negative. Works in
     /// virtual time only.
     pub fn set_drift(&self, server: usize, ppm: i64) {
         self.note_fault();
-        self.cluster.set_drift(server, ppm);
+        self.cluster().set_drift(server, ppm);
     }
 
     /// Fails if a server that was killed at least 10 s ago still has threads. In real time the threads are
     /// unknown, and nothing is checked.
     #[track_caller]
     pub fn check_killed_threads_ended(&self) {
-        if !test_runner::is_simulated() {
-            self.check_relaxed(&rules::KILL_ENDS, "in real time the threads of a server are not known");
-        }
-        let overdue = self.run.overdue_threads();
-        self.check_under(&rules::KILL_ENDS, overdue.is_empty(), || {
-            format!("{}: `kill` must end every thread", overdue[0])
-        });
+        self.check_no_overdue_threads(|overdue| format!("{}: `kill` must end every thread", overdue[0]));
     }
 }

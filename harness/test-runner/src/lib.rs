@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `runner` | runs the body of a test for each seed, and hands a failure to the [explainer](test_cluster::explainer) |
 //! | [`process`] | the processes of those runs, and what the user or a program learns of their outcomes |
+//! | [`testbed`] | what the test beds of Raft and of the services have in common |
 //! | [`swarm`] | random mixes of faults |
 //! | `scenario` | the shared parts of scenarios and of the search for counterexamples |
 //! | `probe` | experiments that find state outside messages and disks |
@@ -26,6 +27,7 @@ pub mod scenario;
 #[path = "../../test-cluster/tests/script/mod.rs"]
 mod script;
 pub mod swarm;
+pub mod testbed;
 
 #[cfg(test)]
 labsim::before_main!(failure_report::install);

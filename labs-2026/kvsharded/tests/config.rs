@@ -17,16 +17,15 @@ mod swarm;
 use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
-use std::time::Duration;
 
 use kvsharded::{Config as Configuration, Gid};
-use labtest::{Run, Task, TestName, rules};
+use labtest::{Run, TestName};
 use parking_lot::Mutex;
-use service_testbed::limits::LEADER;
 pub(crate) use service_testbed::mixed_faults::STORM;
+use service_testbed::shards::ShardedTestbed;
 use service_testbed::versioned::TestClerks;
 pub(crate) use service_testbed::versioned::{PutError, Tally, TestClerk, keep_writing};
-use service_testbed::{Actor, Cast, Groups, Partitioning, Setup, Testbed};
+use service_testbed::{Actor, Groups, Setup, Testbed};
 pub(crate) use service_testbed::{
     AnyServer as Server, ELECTION, Endpoint, NO_SNAPSHOTS, Net, Workers, versioned,
 };
@@ -115,7 +114,7 @@ fn run(name: TestName, net: Net, groups: usize, limit: Option<usize>, body: Box<
 /// The servers, clerks and controllers under test. Clones refer to the same ones.
 #[derive(Clone)]
 pub(crate) struct Config {
-    testbed: Testbed<Server>,
+    testbed: ShardedTestbed,
     clerks: TestClerks,
     controllers: Arc<Controllers>,
     traffic: Arc<Traffic>,
@@ -125,12 +124,14 @@ pub(crate) struct Config {
 
 /// Tests use the test bed directly for servers and links, and its run for phases, checks and time.
 impl Deref for Config {
-    type Target = Testbed<Server>;
+    type Target = ShardedTestbed;
 
-    fn deref(&self) -> &Testbed<Server> {
+    fn deref(&self) -> &ShardedTestbed {
         &self.testbed
     }
 }
+
+service_testbed::impl_spawn!(Config);
 
 impl Config {
     fn new(run: &Run, name: TestName, net: Net, groups: usize, limit: Option<usize>) -> Config {
@@ -142,7 +143,8 @@ impl Config {
             let alias = shared.lock().get(&group_of(context.me)).copied();
             adapter::server(context, limit, alias)
         });
-        run.set_cast(|| cast(testbed.all()));
+        let store = |_| Actor::named("configuration store");
+        let testbed = ShardedTestbed::new(testbed, store, kvsharded::shard_of, service_testbed::TOPIC);
         testbed.start_server(STORE);
         let clerks = TestClerks::new(&testbed, name);
         Config {
@@ -152,19 +154,6 @@ impl Config {
             testbed,
             aliases,
         }
-    }
-
-    pub(crate) fn sleep_ms(&self, ms: u64) {
-        self.sleep(Duration::from_millis(ms));
-    }
-
-    /// Runs `f` at the same time as the rest of the test.
-    pub(crate) fn spawn<T: Send + 'static>(
-        &self,
-        name: impl Into<String>,
-        f: impl FnOnce(&Config) -> T + Send + 'static,
-    ) -> Task<T> {
-        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     // Clerks.
@@ -242,31 +231,10 @@ impl Config {
 
     // Groups.
 
-    /// Starts all servers of a group from their disks.
-    pub(crate) fn start_group(&self, gid: Gid) {
-        self.note(format!("group {gid} starts"));
-        members(gid).for_each(|server| self.start_server(server));
-    }
-
     /// Starts a group for the first time, and tells its servers that their id is `alias`.
     pub(crate) fn start_group_as(&self, gid: Gid, alias: Gid) {
         self.aliases.lock().insert(gid, alias);
         self.start_group(gid);
-    }
-
-    /// Crashes all servers of a group. Their disks stay.
-    pub(crate) fn shut_down_group(&self, gid: Gid) {
-        self.note(format!("group {gid} is shut down"));
-        members(gid).for_each(|server| self.cluster().crash(server));
-    }
-
-    /// The server that leads a group. Fails if there is no leader within [`LEADER`].
-    #[track_caller]
-    pub(crate) fn leader(&self, gid: Gid) -> usize {
-        let Some(leader) = self.wait_for_leader(gid) else {
-            self.fail_under(&rules::NO_AGREEMENT, format!("group {gid} elected no leader within {LEADER}"))
-        };
-        leader
     }
 
     /// The leader of a group, and its two followers.
@@ -278,24 +246,13 @@ impl Config {
 
     /// Cuts a server off from the others of its group. Clerks and controllers still reach it.
     pub(crate) fn cut_off(&self, server: usize) {
-        self.note(format!("server {server} is cut off from its group"));
-        self.set_group_links(server, false);
+        self.cut_off_from_group(server);
     }
 
     /// Connects a server with its group again.
     pub(crate) fn reconnect(&self, server: usize) {
-        self.note(format!("server {server} is back in its group"));
-        self.set_group_links(server, true);
+        self.join_with_group(server);
     }
-}
-
-fn cast(servers: Range<usize>) -> Cast {
-    let actor = |server| match server {
-        STORE => Actor::named("configuration store"),
-        _ => Actor::replica(server, &format!("group {}", group_of(server))),
-    };
-    let partitioning = Some(Partitioning { noun: "shard", of_key: kvsharded::shard_of });
-    Cast { partitioning, ..Cast::of(servers.map(actor)) }
 }
 
 /// The servers of a group.

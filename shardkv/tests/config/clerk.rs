@@ -36,11 +36,9 @@ impl Config {
     /// The message for an operation of a clerk that has not returned.
     fn overdue(&self, clerk: usize, input: &KvInput, pending: Pending) -> String {
         let shard = shard_of(input.key());
-        let hint = self.waiting.asks_wrong_group(clerk, shard).unwrap_or_else(|| {
-            let calls = self.waiting.last_calls(clerk).map_or(String::new(), |calls| calls + "\n");
-            calls + &self.whereabouts(shard)
-        });
         let (operation, name) = (call_text::<KvStore>(input), clerk_name(clerk));
+        let calls = self.calls.why_unanswered(clerk, &name).map_or(String::new(), |calls| calls + "\n");
+        let hint = calls + &self.whereabouts(shard);
         pending.overdue(&format!("{operation} of {name}, in shard {shard}"), &hint)
     }
 }
@@ -52,17 +50,16 @@ impl kv::Store for Supervised {
 
     fn execute(&mut self, input: &KvInput) -> String {
         let Supervised { cfg, host, log, clerk } = self;
-        let (number, called) = (host.number(), cfg.elapsed());
+        let number = host.number();
         let Request { key, value: written, .. } = KvStore::request(input);
         if let Some(text) = written {
             cfg.owners.begin(number, key, text);
         }
-        cfg.waiting.begin(number, called);
         let (clone, asked) = (cfg.clone(), input.clone());
         let message = move |pending| clone.overdue(number, &asked, pending);
         let answer =
             cfg.watchdog.call(&rules::SHARDS_SERVED, message, || log.record(input, || clerk.made()(input)));
-        cfg.waiting.end(number);
+        cfg.calls.forget(number);
         if written.is_some() {
             cfg.owners.end(number);
         }

@@ -87,11 +87,6 @@ impl Config {
         self.decide(move |letter| if selects(letter) { fate } else { Fate::Default });
     }
 
-    /// Ends the rule of [`decide`](Config::decide).
-    pub(crate) fn calm(&self) {
-        self.network().script().clear();
-    }
-
     /// Collects the messages that are held from now on.
     pub(crate) fn put_aside(&self) -> HeldMessages {
         HeldMessages::watch(self)

@@ -1,6 +1,7 @@
 //! The lab of this suite and its servers, for scenarios, random moves and counterexamples.
 
 use labtest::{Run, TestName};
+use service_testbed::Testbed;
 use service_testbed::kv::Store as _;
 pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk};
@@ -34,7 +35,7 @@ pub(crate) fn start(run: &Run, name: TestName, _: &Lab, limit: Option<usize>) ->
     let cfg =
         Config::new(run, name, Net::Near, limit, Configurations::comparing_only, &[CONTROLLER, GROUPS[0]]);
     let configuration = adapter::configuration(&cfg.join(&GROUPS[..1]));
-    let (testbed, of_clerks) = (cfg.testbed.clone(), cfg.clone());
+    let (testbed, of_clerks) = (Testbed::clone(&cfg), cfg.clone());
     let clerk = move |group| {
         let mut clerk = of_clerks.supervised(group);
         StoreClerk::Appends(Box::new(move |input| clerk.execute(input)))

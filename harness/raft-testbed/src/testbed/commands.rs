@@ -40,9 +40,9 @@ impl Testbed {
     /// Like [`start`](Testbed::start), for a command that need not be text.
     #[track_caller]
     pub fn start_bytes(&self, server: usize, command: &[u8]) -> Result<Start, NotLeader> {
-        self.run.check_on();
-        let (node, incarnation) = self.cluster.node(server).ok_or(NotLeader)?;
-        let start = self.cluster.offer(&incarnation, command, || node.raft.start(command.to_vec()))?;
+        self.base.check_on();
+        let (node, incarnation) = self.cluster().node(server).ok_or(NotLeader)?;
+        let start = self.cluster().offer(&incarnation, command, || node.raft.start(command.to_vec()))?;
         self.check_under(&rules::START_AND_STATE, start.index > 0, || {
             let shown = show(command);
             Violation::new(format!(
@@ -208,14 +208,14 @@ impl Testbed {
             let accepted =
                 format!("server {leader} accepted it at index {} in term {}", start.index, start.term);
             let applied = || {
-                let applied = self.cluster.applied().lock();
+                let applied = self.cluster().applied().lock();
                 match applied.command(start.index) {
                     Some(other) if other != command.as_bytes() => (!retry).then_some(false),
                     _ => (applied.living(start.index).len() >= expected).then_some(true),
                 }
             };
             let outcome = if retry {
-                self.run.wait_until(APPLY.duration(), applied)
+                self.base.wait_until(APPLY.duration(), applied)
             } else {
                 let demand = self.demand(APPLY);
                 demand.wait_until(applied).inspect(|_| demand.met())
@@ -226,7 +226,7 @@ impl Testbed {
                 self.look_if_calm(start.index);
                 return Ok(start.index);
             }
-            let fate = fate(&self.cluster.applied().lock(), start.index, command.as_bytes());
+            let fate = fate(&self.cluster().applied().lock(), start.index, command.as_bytes());
             attempts.push((leader, start.term));
             last_attempt = format!("{accepted}, but {fate}");
             if retry {
@@ -309,7 +309,7 @@ impl Testbed {
     /// Once all servers have applied `index`, records their terms for the check against needless elections.
     #[track_caller]
     fn look_if_calm(&self, index: u64) {
-        let by_all = self.cluster.applied().lock().living(index).len() == self.servers();
+        let by_all = self.cluster().applied().lock().living(index).len() == self.servers();
         if by_all && self.elections.lock().wants_look() {
             let states = self.connected_states();
             self.elections.lock().look(&states);
@@ -318,13 +318,13 @@ impl Testbed {
 
     /// The command that any server, dead or alive, has applied at `index`.
     pub fn applied_anywhere(&self, index: u64) -> Option<String> {
-        let applied = self.cluster.applied().lock();
+        let applied = self.cluster().applied().lock();
         applied.command(index).map(|command| String::from_utf8_lossy(command).into_owned())
     }
 
     /// Whether any server has ever applied this command.
     pub fn was_applied(&self, command: &[u8]) -> bool {
-        self.cluster.applied().lock().index_of(command).is_some()
+        self.cluster().applied().lock().index_of(command).is_some()
     }
 
     /// The living servers that have applied this command.
@@ -334,7 +334,7 @@ impl Testbed {
 
     pub(crate) fn apply_progress(&self, command: &[u8]) -> ApplyProgress {
         let servers = self.all();
-        let applied = self.cluster.applied().lock();
+        let applied = self.cluster().applied().lock();
         ApplyProgress {
             appliers: applied.index_of(command).map_or(Vec::new(), |index| applied.living(index)),
             last_applied: servers.map(|server| applied.last(server)).collect(),
@@ -343,13 +343,13 @@ impl Testbed {
 
     /// The highest index that any server has ever applied.
     pub fn highest_applied(&self) -> u64 {
-        self.cluster.applied().lock().highest()
+        self.cluster().applied().lock().highest()
     }
 
     /// Fails if any server, dead or alive, connected or not, has ever applied `index`.
     #[track_caller]
     pub fn check_applied_nowhere(&self, index: u64) {
-        let violation = too_early(&self.cluster.applied().lock(), index);
+        let violation = too_early(&self.cluster().applied().lock(), index);
         if let Some(violation) = violation {
             self.fail_under(&rules::COMMIT, Violation::new(violation).index(index));
         }
@@ -390,12 +390,12 @@ impl Testbed {
         go_on: impl Fn() -> Result<(), String>,
     ) -> Result<String, String> {
         self.check(index > 0, || "the test waits for index 0, but the first index is 1".to_string());
-        let living = || self.cluster.applied().lock().living(index);
+        let living = || self.cluster().applied().lock().living(index);
         let mut pause = Duration::from_millis(10);
         let demand = self.demand(RECOVERY);
         while !demand.is_overdue() {
             let enough = || self.applied_anywhere(index).filter(|_| living().len() >= expected);
-            if let Some(command) = self.run.wait_until(pause, enough) {
+            if let Some(command) = self.base.wait_until(pause, enough) {
                 demand.met();
                 return Ok(command);
             }

@@ -74,7 +74,7 @@ impl Testbed {
         self.deliver_all();
         for server in self.all().filter(|&server| self.is_alive(server)) {
             self.make_steady(server);
-            for client in self.all().filter_map(|other| self.cluster.client(server, other)) {
+            for client in self.all().filter_map(|other| self.cluster().client(server, other)) {
                 self.network().set_link_faults(&client, None);
             }
             if self.reconnects() && !self.is_connected(server) {
@@ -131,7 +131,7 @@ impl Testbed {
 
     /// Number of living servers that have applied `index`.
     fn appliers(&self, index: u64) -> usize {
-        self.cluster.applied().lock().living(index).len()
+        self.cluster().applied().lock().living(index).len()
     }
 
     /// Waits until all connected servers have applied `index`, where `leader` put a command in `term`.
@@ -140,7 +140,7 @@ impl Testbed {
     #[track_caller]
     fn all_apply(&self, index: u64, leader: usize, term: u64) -> bool {
         let behind = || {
-            let living = self.cluster.applied().lock().living(index);
+            let living = self.cluster().applied().lock().living(index);
             let behind = |server: &usize| self.is_connected(*server) && !living.contains(server);
             self.all().filter(behind).collect::<Vec<usize>>()
         };

@@ -107,7 +107,7 @@ impl Testbed {
                 && !is_of_candidate
                 && message.content.term() > Some(term)
         };
-        self.run.events(|events| events.kept().any(tells))
+        self.base.events(|events| events.kept().any(tells))
     }
 
     /// Returns the term of the connected servers. Fails unless they reach the same one within [`RESPONSE`].
@@ -160,7 +160,7 @@ impl Testbed {
     /// another server has led.
     #[track_caller]
     pub fn state(&self, server: usize) -> Option<State> {
-        let state = self.cluster.state(server)?;
+        let state = self.cluster().state(server)?;
         if state.is_leader {
             self.note_leader(server, state.term);
         }

@@ -16,11 +16,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labnode::Persister;
-use labrpc::{Faults, Network, NetworkOptions};
+use labrpc::{Faults, NetworkOptions};
 use parking_lot::Mutex;
 use rand::RngExt;
-use rand::rngs::StdRng;
 use test_runner::swarm::{Fault, Swarm};
+use test_runner::testbed::{BaseTestbed, new_network};
+pub use test_runner::testbed::{ELECTION, Net};
 use test_runner::{Applied, Cluster, Incarnation, NodeContext, Run, rules};
 
 use crate::server::Server;
@@ -28,9 +29,6 @@ use crate::shadow;
 use crate::solution::{Peer, solution};
 pub(crate) use commands::ApplyProgress;
 use elections::Elections;
-
-/// Time in which a cluster should elect a leader. It is enough for several elections.
-pub const ELECTION: Duration = Duration::from_secs(1);
 
 /// Number of commands between two snapshots of the service, in lab 2D.
 pub const SNAPSHOT_INTERVAL: u64 = 10;
@@ -41,38 +39,17 @@ const BUSY: Duration = Duration::from_millis(100);
 /// A planned stall outlasts any election timeout. It must end by itself, because its thread may hold another lock.
 const PLANNED_STALL_MAX: Duration = Duration::from_secs(2);
 
-/// The topic of the log lines, for `LAB_LOG`.
-const TOPIC: &str = "suite::config";
-
-/// The behaviour of the network. An RPC to an unreachable server takes up to 7 s to fail.
-#[derive(Clone, Copy)]
-pub enum Net {
-    Reliable,
-    /// Requests arrive up to 26 ms late, and a tenth of all requests and replies is lost.
-    Unreliable,
-    /// As `Unreliable`, and two thirds of the replies arrive 0.2 to 2.2 s late.
-    Reordering,
-}
-
-impl Net {
-    fn faults(self) -> Faults {
-        let faults = match self {
-            Net::Reliable => Faults::reliable(),
-            Net::Unreliable => Faults::unreliable(),
-            Net::Reordering => Faults { long_reordering: true, ..Faults::unreliable() },
-        };
-        Faults { long_delays: true, ..faults }
-    }
+/// The faults of a network, on which an RPC to an unreachable server takes long to fail.
+fn faults_of(net: Net) -> Faults {
+    Faults { long_delays: true, ..net.faults() }
 }
 
 /// A cluster under test. Clones refer to the same cluster.
 #[derive(Clone)]
 pub struct Testbed {
-    run: Run,
-    cluster: Cluster<Server>,
+    base: BaseTestbed<Server>,
     /// The behaviour of each server's service. A restart does not change it.
     habits: Arc<[Habits]>,
-    random: Arc<Mutex<StdRng>>,
     elections: Arc<Mutex<Elections>>,
     /// The number of additional log entries with commands that [`one`](Testbed::one) had to repeat.
     repeats: Arc<Mutex<u64>>,
@@ -82,12 +59,11 @@ pub struct Testbed {
     reconnects: Arc<AtomicBool>,
 }
 
-/// Tests use the run directly for their phases, checks, time and random numbers.
 impl Deref for Testbed {
-    type Target = Run;
+    type Target = BaseTestbed<Server>;
 
-    fn deref(&self) -> &Run {
-        &self.run
+    fn deref(&self) -> &BaseTestbed<Server> {
+        &self.base
     }
 }
 
@@ -138,13 +114,7 @@ fn latency() -> RangeInclusive<Duration> {
 
 impl Testbed {
     pub(crate) fn new(run: &Run, servers: usize, net: Net, snapshots: bool) -> Testbed {
-        let network = Network::new(NetworkOptions {
-            seed: run.seed(),
-            clock: Cluster::<Server>::clock(),
-            latency: latency(),
-            ..NetworkOptions::default()
-        });
-        network.set_faults(net.faults());
+        let network = new_network::<Server>(run, latency(), faults_of(net));
         let habits: Arc<[Habits]> = (0..servers).map(|_| Habits::default()).collect();
         let theirs = habits.clone();
         let cluster = Cluster::new(run, network, servers, move |context| {
@@ -153,16 +123,14 @@ impl Testbed {
         cluster.watch(|method, message| solution().decode(method, message));
         (0..servers).for_each(|server| cluster.start(server));
         (0..servers).for_each(|server| cluster.connect(server));
-        let random = Arc::new(Mutex::new(run.rng("test")));
+        let base = BaseTestbed::new(run, cluster);
         let mut elections = Elections::default();
-        if !matches!(net, Net::Reliable) {
+        if !matches!(net, Net::Reliable | Net::Near) {
             elections.disturb();
         }
         Testbed {
-            run: run.clone(),
-            cluster,
+            base,
             habits,
-            random,
             elections: Arc::new(Mutex::new(elections)),
             repeats: Arc::default(),
             snapshots,
@@ -199,18 +167,13 @@ impl Testbed {
         0..rounds
     }
 
-    /// A random number from 0 to `end - 1`.
-    pub fn random_below(&self, end: u64) -> u64 {
-        self.random.lock().random_range(0..end)
-    }
-
     /// True with a probability of `percent` %.
     pub fn chance(&self, percent: u64) -> bool {
         self.random_below(100) < percent
     }
 
     pub fn random_server(&self) -> usize {
-        self.random.lock().random_range(0..self.servers())
+        self.random().random_range(0..self.servers())
     }
 
     /// A random command. It is almost certainly different from all others of the run.
@@ -221,21 +184,12 @@ impl Testbed {
     /// A random command of `len` letters.
     pub fn random_text(&self, len: usize) -> String {
         let mut bytes = vec![0_u8; len];
-        self.random.lock().fill(&mut bytes[..]);
+        self.random().fill(&mut bytes[..]);
         bytes.iter_mut().for_each(|byte| *byte = b'a' + *byte % 26);
         String::from_utf8(bytes).expect("they are letters")
     }
 
     // The servers.
-
-    /// Number of servers.
-    pub fn servers(&self) -> usize {
-        self.cluster.servers()
-    }
-
-    pub fn all(&self) -> std::ops::Range<usize> {
-        0..self.servers()
-    }
 
     /// The number of the `i`-th server after `server`, wrapping around. With three servers, `after(2, 1)` is 0.
     pub fn after(&self, server: usize, i: usize) -> usize {
@@ -243,59 +197,59 @@ impl Testbed {
     }
 
     pub fn is_alive(&self, server: usize) -> bool {
-        self.cluster.node(server).is_some()
+        self.cluster().node(server).is_some()
     }
 
     pub fn is_connected(&self, server: usize) -> bool {
-        self.cluster.is_connected(server)
+        self.cluster().is_connected(server)
     }
 
     /// Connects a server to all servers that are connected.
     pub fn connect(&self, server: usize) {
         self.disturb();
         self.reconnects.store(true, Ordering::Relaxed);
-        log::info!(target: TOPIC, "connects server {server}");
-        self.cluster.connect(server);
+        self.note(format_args!("connects server {server}"));
+        self.cluster().connect(server);
     }
 
     /// Disconnects a server from all others.
     pub fn disconnect(&self, server: usize) {
         self.disturb();
-        log::info!(target: TOPIC, "disconnects server {server}");
-        self.cluster.disconnect(server);
+        self.note(format_args!("disconnects server {server}"));
+        self.cluster().disconnect(server);
     }
 
     /// Disconnects and crashes a server. Its `kill` may or may not be called. Its disk stays.
     pub fn crash(&self, server: usize) {
         self.disturb();
-        log::info!(target: TOPIC, "crashes server {server}");
-        self.cluster.crash(server);
+        self.note(format_args!("crashes server {server}"));
+        self.cluster().crash(server);
     }
 
     /// Like [`crash`](Testbed::crash), and never calls `kill`.
     pub fn cut_power(&self, server: usize) {
         self.disturb();
-        self.cluster.cut_power(server);
+        self.cluster().cut_power(server);
     }
 
     /// Connects the servers of each side with each other. A server on no side is disconnected.
     pub fn partition(&self, sides: &[&[usize]]) {
         self.disturb();
-        self.cluster.partition(sides);
+        self.cluster().partition(sides);
     }
 
     /// Disconnects a server and calls its `kill`.
     pub fn kill(&self, server: usize) {
         self.disturb();
-        log::info!(target: TOPIC, "kills server {server}");
-        self.cluster.kill(server);
+        self.note(format_args!("kills server {server}"));
+        self.cluster().kill(server);
     }
 
     /// Starts a server from its disk, but does not connect it. A server that is alive crashes first.
     pub fn restart(&self, server: usize) {
         self.disturb();
-        log::info!(target: TOPIC, "restarts server {server}");
-        self.cluster.start(server);
+        self.note(format_args!("restarts server {server}"));
+        self.cluster().start(server);
     }
 
     /// Restarts a server, and connects it.
@@ -307,14 +261,14 @@ impl Testbed {
     /// Ignores everything that a server sends or saves from now on, until a crash takes it back to what it
     /// has saved by now.
     pub fn take_for_lost(&self, server: usize) {
-        self.cluster.take_for_lost(server);
+        self.cluster().take_for_lost(server);
     }
 
     /// Calls `written` with copies of a server's disk from before and after each write. This ends at the
     /// server's next crash. `written` runs before the write returns, so that the server cannot send anything
     /// first. The disk is locked meanwhile.
     pub fn on_write(&self, server: usize, written: impl Fn(&Persister, &Persister) + Send + 'static) {
-        let disk = self.cluster.disk(server);
+        let disk = self.cluster().disk(server);
         let mut last = disk.fork();
         disk.on_write(move |now| {
             written(&last, now);
@@ -325,27 +279,27 @@ impl Testbed {
     /// Crashes a server, which will restart from `disk`.
     pub fn crash_back_to(&self, server: usize, disk: &Persister) {
         self.disturb();
-        log::info!(target: TOPIC, "server {server} crashes, and its disk goes back to an earlier state");
-        self.cluster.crash_back_to(server, disk);
+        self.note(format_args!("server {server} crashes, and its disk goes back to an earlier state"));
+        self.cluster().crash_back_to(server, disk);
     }
 
     /// Stops the threads of a server until [`thaw`](Testbed::thaw). Do not call the server meanwhile.
     pub fn freeze(&self, server: usize) {
         self.disturb();
-        log::info!(target: TOPIC, "freezes server {server}");
-        self.cluster.freeze(server);
+        self.note(format_args!("freezes server {server}"));
+        self.cluster().freeze(server);
     }
 
     pub fn thaw(&self, server: usize) {
-        log::info!(target: TOPIC, "thaws server {server}");
-        self.cluster.thaw(server);
+        self.note(format_args!("thaws server {server}"));
+        self.cluster().thaw(server);
     }
 
     /// Sets the faults of the links between two living servers, in both directions.
     pub fn set_link(&self, one: usize, other: usize, faults: &Faults) {
         self.disturb();
         for (from, to) in [(one, other), (other, one)] {
-            if let Some(client) = self.cluster.client(from, to) {
+            if let Some(client) = self.cluster().client(from, to) {
                 self.network().set_link_faults(&client, Some(faults.clone()));
             }
         }
@@ -367,12 +321,12 @@ impl Testbed {
 
     /// Makes a server's clock run fast or slow, in parts per million, also after restarts.
     pub fn set_drift(&self, server: usize, ppm: i64) {
-        self.cluster.set_drift(server, ppm);
+        self.cluster().set_drift(server, ppm);
     }
 
     /// Stops a server's clock, or lets it continue. The server still handles messages.
     pub fn set_clock_stopped(&self, server: usize, is_stopped: bool) {
-        self.cluster.set_clock_stopped(server, is_stopped);
+        self.cluster().set_clock_stopped(server, is_stopped);
     }
 
     /// Ends a server's clock drift and thread stalls. Its service is no longer busy, and no longer skips snapshots.
@@ -395,19 +349,19 @@ impl Testbed {
 
     /// The last index that the service of a server has taken, or 0.
     pub(crate) fn last_applied(&self, server: usize) -> u64 {
-        self.cluster.applied().lock().last(server).unwrap_or(0)
+        self.cluster().applied().lock().last(server).unwrap_or(0)
     }
 
     /// Lets the service of a server make a snapshot up to `index`. The error says why it cannot.
     pub(crate) fn make_snapshot(&self, server: usize, index: u64) -> Result<(), String> {
-        let (node, incarnation) = self.cluster.node(server).ok_or(format!("server {server} is crashed"))?;
+        let (node, incarnation) = self.cluster().node(server).ok_or(format!("server {server} is crashed"))?;
         if index > self.last_applied(server) {
             return Err(format!("server {server} has not applied index {index}"));
         }
         if index == 0 {
             return Err(format!("server {server} has applied nothing"));
         }
-        snapshot(&node.raft, &incarnation, self.cluster.applied(), index);
+        snapshot(&node.raft, &incarnation, self.cluster().applied(), index);
         Ok(())
     }
 
@@ -421,29 +375,25 @@ impl Testbed {
     /// `one_in` is 0, the stalls end.
     pub fn set_stalls(&self, server: usize, one_in: u32, max: Duration) {
         self.disturb();
-        self.cluster.set_stalls(server, one_in, max);
+        self.cluster().set_stalls(server, one_in, max);
     }
 
     /// Stops the thread of a server that makes its `nth` release of a lock from now on, until
     /// [`end_stall`](Testbed::end_stall).
     pub(crate) fn stall_at_release(&self, server: usize, nth: u32) {
         self.disturb();
-        self.cluster.stall_at_release(server, nth, PLANNED_STALL_MAX);
+        self.cluster().stall_at_release(server, nth, PLANNED_STALL_MAX);
     }
 
     pub(crate) fn end_stall(&self, server: usize) {
-        self.cluster.node(server).inspect(|(_, incarnation)| incarnation.node().end_stall());
+        self.cluster().node(server).inspect(|(_, incarnation)| incarnation.node().end_stall());
     }
 
     /// Fails if a server that was killed at least 10 s ago still has threads. In real time the threads are
     /// unknown, and nothing is checked.
     #[track_caller]
     pub fn check_killed_threads_ended(&self) {
-        if !test_runner::is_simulated() {
-            self.check_relaxed(&rules::KILL_ENDS, "in real time the threads of a server are not known");
-        }
-        let overdue = self.run.overdue_threads();
-        self.check_under(&rules::KILL_ENDS, overdue.is_empty(), || {
+        self.check_no_overdue_threads(|overdue| {
             format!(
                 "{}\nthis test is about: `kill` ends every thread, whatever it waits for",
                 overdue.join("; ")
@@ -453,13 +403,13 @@ impl Testbed {
 
     pub fn set_net(&self, net: Net) {
         self.disturb();
-        self.network().set_faults(net.faults());
+        self.network().set_faults(faults_of(net));
     }
 
     /// The handle of a living server. Fails the test if the server is crashed.
     #[track_caller]
     pub fn peer(&self, server: usize) -> Peer {
-        match self.cluster.node(server) {
+        match self.cluster().node(server) {
             Some((node, _)) => node.raft,
             None => self.fail(format!("the test asks for server {server}, which is crashed")),
         }
@@ -468,7 +418,7 @@ impl Testbed {
     /// Checks once that a vote or an acknowledgement is on disk. The seed picks an early or a late one.
     pub(crate) fn check_one_promise(&self) {
         let sample = 1 << (self.seed() % 7);
-        self.cluster.hold_to_promises(move |nth| nth == sample, shadow::question);
+        self.cluster().hold_to_promises(move |nth| nth == sample, shadow::question);
     }
 
     /// From now on, checks that each vote and acknowledgement is on disk when it is sent. Has no effect in real time.
@@ -479,12 +429,12 @@ impl Testbed {
                 "in real time the tests cannot look at a disk just as a reply leaves",
             );
         }
-        self.cluster.hold_to_promises(|_| true, shadow::question);
+        self.cluster().hold_to_promises(|_| true, shadow::question);
     }
 
     /// A server's disk, which is valid until its next crash.
     pub fn disk(&self, server: usize) -> Persister {
-        self.cluster.disk(server)
+        self.cluster().disk(server)
     }
 
     /// Makes a [`Swarm`], which injects random faults of these kinds into the cluster.
@@ -494,11 +444,7 @@ impl Testbed {
         // A suite reuses the generic functions that this crate has instantiated, and compiles all others itself.
         type Engine<'a> = Swarm<'a, Server>;
         black_box([Engine::storm as *const (), Engine::keep_majorities as _, Engine::finish as _]);
-        Swarm::new(self, &self.cluster, faults)
-    }
-
-    pub fn network(&self) -> &Network {
-        self.cluster.network()
+        Swarm::new(self, self.cluster(), faults)
     }
 
     /// Number of RPCs that all servers have received.
@@ -534,7 +480,7 @@ impl Testbed {
     #[track_caller]
     pub fn check_no_needless_election(&self) {
         if let Some(violation) = self.needless_election() {
-            self.run.fail_if_virtual(&rules::ELECTION_TIMEOUT, violation);
+            self.base.fail_if_virtual(&rules::ELECTION_TIMEOUT, violation);
         }
     }
 

@@ -41,7 +41,7 @@ impl Testbed {
     #[track_caller]
     pub fn check_begins_anew(&self) {
         let term = self.check_terms();
-        let fresh = FreshCluster::start(&self.run, self.servers(), |me, peers, disk| {
+        let fresh = FreshCluster::start(self, self.servers(), |me, peers, disk| {
             let (apply, applied) = crossbeam_channel::unbounded();
             let raft = solution().new_peer(peers, me, disk, apply);
             Server { raft, applied }

@@ -3,6 +3,8 @@
 mod admin;
 mod administrator;
 mod configurations;
+mod testbed;
 
 pub use admin::{Admin, Contract};
 pub use configurations::{Configuration, Configurations, show_owners};
+pub use testbed::ShardedTestbed;

@@ -7,9 +7,9 @@ use labrpc::{Fate, Kind, Notice, Priority};
 use test_runner::Node;
 
 use super::{PutError, TestClerk};
+use crate::ELECTION;
 use crate::Endpoint;
 use crate::message_control::{End, MessageControl};
-use crate::setup::ELECTION;
 use crate::testbed::Testbed;
 
 /// A put takes effect only if it names the key's current version.

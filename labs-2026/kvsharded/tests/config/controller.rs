@@ -79,8 +79,9 @@ impl Controllers {
         no_preempt(|| f(&mut self.published.lock()))
     }
 
-    fn last_calls(&self) -> String {
-        format!("The last calls of controllers:\n{}", self.calls.report(()))
+    /// The outcome of the last calls of controllers, as a further line. Empty if they show nothing.
+    fn why_unanswered(&self) -> String {
+        self.calls.why_unanswered((), "a controller").map_or_else(String::new, |why| format!("\n{why}"))
     }
 }
 
@@ -268,8 +269,10 @@ impl TestController {
         }
         let (all, operation) = (self.cfg.controllers.clone(), format!("{}'s {function}", self.name));
         let message = move |pending: Pending| {
-            pending
-                .overdue(&operation, &format!("every group that it needs is running.\n{}", all.last_calls()))
+            pending.overdue(
+                &operation,
+                &format!("every group that it needs is running.{}", all.why_unanswered()),
+            )
         };
         self.cfg.controllers.watchdog.call(&rules::CHANGES_FINISH, message, || call(&mut self.controller))
     }
@@ -334,8 +337,8 @@ impl Background {
     pub(crate) fn must_return(&self, limit: Limit, why: &str) {
         self.cfg.check_under(&rules::CHANGES_FINISH, self.cfg.finishes(&self.task, limit), || {
             self.cfg.suspect(&Suspect::Waiting(self.name.clone()));
-            let calls = self.cfg.controllers.last_calls();
-            format!("{} has not returned within {limit}, although {why}.\n{calls}", self.name)
+            let calls = self.cfg.controllers.why_unanswered();
+            format!("{} has not returned within {limit}, although {why}.{calls}", self.name)
         });
     }
 

@@ -91,11 +91,6 @@ impl Config {
         self.network().intercept(decide);
     }
 
-    /// Removes the rule of [`decide`](Config::decide), so that the network alone decides the fate of messages.
-    pub(crate) fn calm(&self) {
-        self.network().script().clear();
-    }
-
     /// Lets a new controller do `work`, and pauses it by holding its messages, from message number `step` on (counted
     /// from 0). Returns when the first message is held, or `None` if the controller succeeds before that step.
     #[track_caller]

@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use kvsharded::{Config as Configuration, ConfigError, SHARDS, shard_of};
 use labtest::{Run, TestName};
+use service_testbed::Testbed;
 pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{
     Administrator, Change, Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk,
@@ -39,7 +40,7 @@ pub(crate) fn start(run: &Run, name: TestName, _: &Lab, limit: Option<usize>) ->
     let result = first.init_config(&Configuration::first(cfg.names(GROUPS[0])));
     first.check_result(result, Ok(()), "this is the first configuration");
     let configuration = neutral(first.query());
-    let (testbed, of_clerks, first) = (cfg.testbed.clone(), cfg.clone(), Cell::new(Some(first)));
+    let (testbed, of_clerks, first) = (Testbed::clone(&cfg), cfg.clone(), Cell::new(Some(first)));
     let clerk = move |group: Option<u64>| {
         StoreClerk::Versions(group.map_or_else(|| of_clerks.clerk(), |gid| of_clerks.clerk_bound_to(gid)))
     };
