@@ -83,26 +83,26 @@ fn garbage_requests_do_no_harm() {
         clerk.append("k", "w");
 
         cfg.phase("requests are cut short, or too long");
-        let stranger = stranger(cfg, cfg.leader());
+        let outsider = outsider(cfg, cfg.leader());
         for (method, bytes) in overheard.requests.lock().clone() {
             let mut garbage: Vec<Vec<u8>> = (0..bytes.len()).map(|len| bytes[..len].to_vec()).collect();
             garbage.push([bytes.as_slice(), &[0]].concat());
             for bytes in garbage {
                 let len = bytes.len();
-                let answer = stranger.call_raw(method, bytes).wait();
+                let answer = outsider.call_raw(method, bytes).wait();
                 cfg.check(matches!(answer, Err(RpcError::Decode(_))), || {
                     format!("{method} with {len} bytes of garbage was answered with {answer:?}")
                 });
             }
         }
-        assert_eq!(stranger.call_raw(&NO_SUCH, Vec::new()).wait(), Err(RpcError::NoSuchMethod));
+        assert_eq!(outsider.call_raw(&NO_SUCH, Vec::new()).wait(), Err(RpcError::NoSuchMethod));
         clerk.check("k", "vw");
     });
 }
 
 /// A client of `server` that is not a clerk.
-fn stranger(cfg: &Config, server: usize) -> Client {
-    let client = cfg.network().client("stranger", &Endpoint::Server(server).to_string(), Arc::new(Threads));
+fn outsider(cfg: &Config, server: usize) -> Client {
+    let client = cfg.network().client("outsider", &Endpoint::Server(server).to_string(), Arc::new(Threads));
     cfg.network().enable(&client, true);
     client
 }

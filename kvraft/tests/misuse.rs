@@ -101,7 +101,7 @@ fn stale(servers: Servers) -> Store {
 
 /// No check in the test notices the mistake. The history shows it after the run.
 #[test]
-fn a_stale_read_is_reported_with_a_picture_a_page_and_earlier_events() {
+fn a_stale_read_is_reported_with_a_diagram_a_page_and_earlier_events() {
     let failed = FailedRun::of(with_clerks(stale), |cfg| {
         let (mut writer, mut reader) = (cfg.clerk(), cfg.clerk());
         writer.put("k", "old");

@@ -222,19 +222,19 @@ fn garbage_requests_do_no_harm() {
     raft_test(3, Net::Reliable, |cfg| {
         let overheard = Overheard::listen(cfg);
         cfg.one(100, 3);
-        let stranger = cfg.stranger(0);
+        let outsider = cfg.outsider(0);
         for (method, bytes) in overheard.requests() {
             let mut garbage: Vec<Vec<u8>> = (0..bytes.len()).map(|len| bytes[..len].to_vec()).collect();
             garbage.push([bytes.as_slice(), &[0]].concat());
             for bytes in garbage {
                 let len = bytes.len();
-                let answer = stranger.call_raw(method, bytes).wait();
+                let answer = outsider.call_raw(method, bytes).wait();
                 cfg.check(matches!(answer, Err(RpcError::Decode(_))), || {
                     format!("{method} with {len} bytes of garbage got the reply {answer:?}")
                 });
             }
         }
-        assert_eq!(stranger.call_raw(&NO_SUCH, Vec::new()).wait(), Err(RpcError::NoSuchMethod));
+        assert_eq!(outsider.call_raw(&NO_SUCH, Vec::new()).wait(), Err(RpcError::NoSuchMethod));
         cfg.one(200, 3);
     });
 }
@@ -278,14 +278,14 @@ fn absurd_fields_do_no_harm() {
         let leader = cfg.check_one_leader();
         for server in cfg.all() {
             cfg.phase(format!("absurd requests to server {server}"));
-            let (stranger, vote) = (cfg.stranger(server), overheard.last("request_vote"));
-            Adapter.resend_vote(&stranger, &vote, &|args| *args.last_log_index = FAR);
+            let (outsider, vote) = (cfg.outsider(server), overheard.last("request_vote"));
+            Adapter.resend_vote(&outsider, &vote, &|args| *args.last_log_index = FAR);
             // The leader is not sent these: a second leader in one term is no absurd field, but a broken
             // promise.
             if server != leader {
                 let append = overheard.last("append_entries");
                 for (prev_log_index, leader_commit) in [(None, FAR), (Some(FAR), FAR), (Some(FAR), 0)] {
-                    Adapter.resend_append(&stranger, &append, &|args| {
+                    Adapter.resend_append(&outsider, &append, &|args| {
                         *args.leader_commit = leader_commit;
                         *args.prev_log_index = prev_log_index.unwrap_or(*args.prev_log_index);
                     });
@@ -347,9 +347,9 @@ impl Config {
     }
 
     /// A client of `server` that is not one of its peers.
-    fn stranger(&self, server: usize) -> Client {
+    fn outsider(&self, server: usize) -> Client {
         let client =
-            self.network().client("stranger", &Endpoint::Server(server).to_string(), Arc::new(Threads));
+            self.network().client("outsider", &Endpoint::Server(server).to_string(), Arc::new(Threads));
         self.network().enable(&client, true);
         client
     }

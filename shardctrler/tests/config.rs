@@ -129,8 +129,8 @@ impl Config {
         });
         let load = |id: &u64| config.shards.iter().filter(|&owner| owner == id).count();
         let (most, least) = (ids.iter().map(load).max(), ids.iter().map(load).min());
-        let stranger = config.shards.iter().find(|owner| !ids.is_empty() && !ids.contains(owner));
-        if let Some(owner) = stranger {
+        let unknown = config.shards.iter().find(|owner| !ids.is_empty() && !ids.contains(owner));
+        if let Some(owner) = unknown {
             let text =
                 format!("in {}, a shard belongs to group {owner}, which does not exist", shown(&config));
             self.fail_under(&rules::SHARDS_BALANCED, text);

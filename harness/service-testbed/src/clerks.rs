@@ -14,12 +14,12 @@ use test_runner::events::Endpoint;
 use test_runner::{Node, Rule, Run, Subject, TestName, count, observe, rules, seconds, servers, thousands};
 
 use crate::deferred::Deferred;
-use crate::history::{Answer, ClerkHistory, ClerkLog, Recordable};
+use crate::history::{ClerkHistory, ClerkLog, ClerkResult, Recordable};
 use crate::hosts::{Host, Hosts};
 use crate::network::SharedNetwork;
 use crate::recent_calls::RecentCalls;
 use crate::testbed::Testbed;
-use crate::watchdog::{PATIENCE, Pending, Watchdog};
+use crate::watchdog::{PATIENCE, PendingOperation, Watchdog};
 use crate::wording::call_text;
 
 /// Number of waiting clerks that a report names.
@@ -41,7 +41,7 @@ pub struct Clerks<M: Recordable> {
 
 struct Operations<I> {
     /// The operations that have not returned, by clerk.
-    waiting: BTreeMap<usize, (I, Pending)>,
+    waiting: BTreeMap<usize, (I, PendingOperation)>,
     /// Number of operations that have returned.
     done: u64,
 }
@@ -105,10 +105,11 @@ impl<M: Recordable> Clerks<M> {
     }
 
     /// The waiting clerks with their operations, beginning with the longest wait. Call it as an observer.
-    fn waiting(&self) -> Vec<(usize, String, Pending)> {
+    fn waiting(&self) -> Vec<(usize, String, PendingOperation)> {
         let operations = self.operations.lock();
-        let describe =
-            |(&clerk, (input, pending)): (_, &(_, Pending))| (clerk, call_text::<M>(input), *pending);
+        let describe = |(&clerk, (input, pending)): (_, &(_, PendingOperation))| {
+            (clerk, call_text::<M>(input), *pending)
+        };
         let mut waiting: Vec<_> = operations.waiting.iter().map(describe).collect();
         waiting.sort_by_key(|(.., pending)| pending.since);
         waiting
@@ -124,7 +125,7 @@ impl<M: Recordable> Clerks<M> {
         }
     }
 
-    fn overdue(&self, clerk: usize, input: &M::Input, pending: Pending) -> String {
+    fn overdue(&self, clerk: usize, input: &M::Input, pending: PendingOperation) -> String {
         let (operation, name) = (call_text::<M>(input), clerk_name(clerk));
         let why = self.why_waiting(clerk);
         let (place, limit) = (pending.shown_place(", called at ", ","), PATIENCE.as_secs());
@@ -197,7 +198,7 @@ impl<M: Recordable> Clerk<M> {
     /// Runs `operation`, which executes `input` with the student's clerk, and records it with its answer.
     /// Fails the run if it has not returned within [`PATIENCE`] after the test's last fault.
     #[track_caller]
-    pub fn execute(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
+    pub fn execute(&self, input: &M::Input, operation: impl FnOnce() -> ClerkResult<M>) -> ClerkResult<M> {
         self.execute_boxed(input, Box::new(operation))
     }
 
@@ -205,11 +206,11 @@ impl<M: Recordable> Clerk<M> {
     pub(crate) fn execute_boxed(
         &self,
         input: &M::Input,
-        operation: Box<dyn FnOnce() -> Answer<M> + '_>,
-    ) -> Answer<M> {
+        operation: Box<dyn FnOnce() -> ClerkResult<M> + '_>,
+    ) -> ClerkResult<M> {
         let (clerks, number) = (&self.clerks, self.number());
         clerks.run.check_on();
-        let pending = Pending { since: clerks.run.elapsed(), place: Location::caller() };
+        let pending = PendingOperation { since: clerks.run.elapsed(), place: Location::caller() };
         observe(|| drop(clerks.operations.lock().waiting.insert(number, (input.clone(), pending))));
         let (all, asked) = (clerks.clone(), input.clone());
         let message = move |pending| all.overdue(number, &asked, pending);

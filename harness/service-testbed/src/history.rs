@@ -27,7 +27,7 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
     type Answers: AnswerStore<Self::Input, Self::Output>;
 
     /// The request as the event log and the timeline show it.
-    fn request(input: &Self::Input) -> Request<'_>;
+    fn request(input: &Self::Input) -> RequestSummary<'_>;
 
     /// The version that a put expects, which reports show as its last argument.
     fn expected_version(_input: &Self::Input) -> Option<u64> {
@@ -35,17 +35,17 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
     }
 
     /// The answer as the event log and the timeline show it. `None` if it only says that the operation is done.
-    fn shown<'a>(input: &Self::Input, answer: &'a Answer<Self>) -> Option<Cow<'a, str>>;
+    fn shown<'a>(input: &Self::Input, answer: &'a ClerkResult<Self>) -> Option<Cow<'a, str>>;
 
     /// The meaning of an answer, if the model is a store of texts under keys. With it, a report follows the request
     /// that went wrong.
-    fn outcome(_input: &Self::Input, _answer: &Answer<Self>) -> Option<Outcome> {
+    fn outcome(_input: &Self::Input, _answer: &ClerkResult<Self>) -> Option<Outcome> {
         None
     }
 
     /// Whether a clerk can give this answer only after a server's reply. It needs none to refuse a key that
     /// is too long.
-    fn needs_reply(_input: &Self::Input, _answer: &Answer<Self>) -> bool {
+    fn needs_reply(_input: &Self::Input, _answer: &ClerkResult<Self>) -> bool {
         false
     }
 
@@ -63,7 +63,7 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
 }
 
 /// A request in a few words.
-pub struct Request<'a> {
+pub struct RequestSummary<'a> {
     /// The name of the operation, such as `put`.
     pub name: &'static str,
     /// The key, or an empty text.
@@ -87,7 +87,7 @@ pub trait AnswerStore<I, O>: Default + Send + 'static {
 }
 
 /// The results that the operations of the model `M` return to a test.
-pub type Answer<M> =
+pub type ClerkResult<M> =
     <<M as Recordable>::Answers as AnswerStore<<M as Model>::Input, <M as Model>::Output>>::Answer;
 
 type Stored<M> =
@@ -115,19 +115,19 @@ pub struct ClerkHistory<M: Recordable> {
     run: Run,
     name: TestName,
     /// Only observers lock this field, so the thread that holds the lock is never stopped.
-    recording: Mutex<Recording<M>>,
+    recording: Mutex<OpenHistory<M>>,
 }
 
-struct Recording<M: Recordable> {
+struct OpenHistory<M: Recordable> {
     recorder: Recorder<M::Input, Stored<M>>,
     answers: M::Answers,
     /// By clerk: the numbers of its operations in the run's stream of events, in their order.
     event_numbers: BTreeMap<u64, Vec<u64>>,
 }
 
-impl<M: Recordable> Default for Recording<M> {
+impl<M: Recordable> Default for OpenHistory<M> {
     fn default() -> Self {
-        Recording {
+        OpenHistory {
             recorder: Recorder::new(),
             answers: M::Answers::default(),
             event_numbers: BTreeMap::new(),
@@ -167,7 +167,7 @@ impl<M: Recordable> ClerkHistory<M> {
     /// Ends the recording and checks the history. Returns an error if the history is impossible, or if the
     /// check is inconclusive.
     fn judge(&self) -> Result<(), Violation> {
-        let Recording { recorder, answers, event_numbers } =
+        let OpenHistory { recorder, answers, event_numbers } =
             observe(|| std::mem::take(&mut *self.recording.lock()));
         let history = of_clerks(answers.restore(recorder.finish()));
         let options = Options { configurations: CONFIGURATIONS, ..Options::default() };
@@ -204,13 +204,13 @@ impl<M: Recordable> ClerkHistory<M> {
 
 impl<M: Recordable> ClerkLog<M> {
     /// Runs `operation`, which executes `input`. Records it in the history and in the run's stream of events.
-    pub fn record(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
+    pub fn record(&self, input: &M::Input, operation: impl FnOnce() -> ClerkResult<M>) -> ClerkResult<M> {
         let ClerkHistory { run, recording, .. } = &*self.history;
         run.yield_to_player();
         let clerk = observe(|| Endpoint::Clerk(self.clerk).to_string());
         let replies = run.replies_to(&clerk);
         let (number, call) = observe(|| {
-            let Request { name, key, value } = M::request(input);
+            let RequestSummary { name, key, value } = M::request(input);
             let number = run.client_asks(&clerk, name, key, value);
             if let Some(version) = M::expected_version(input) {
                 run.client_expects_version(number, version);

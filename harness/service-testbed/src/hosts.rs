@@ -21,10 +21,10 @@ pub(crate) struct Hosts {
     /// Number of clerks that were ever made.
     made: AtomicUsize,
     /// The links of the clerks that exist now, by clerk.
-    links: Mutex<BTreeMap<usize, Arc<Links>>>,
+    links: Mutex<BTreeMap<usize, Arc<ClerkLinks>>>,
 }
 
-struct Links {
+struct ClerkLinks {
     /// A client for each server, in the order of the servers.
     clients: Vec<Client>,
     /// The servers whose clients are enabled.
@@ -34,7 +34,7 @@ struct Links {
 /// The machine of a clerk. When it is dropped, its connections close.
 pub struct Host {
     number: usize,
-    links: Arc<Links>,
+    links: Arc<ClerkLinks>,
     hosts: Arc<Hosts>,
 }
 
@@ -47,7 +47,7 @@ impl Hosts {
     pub(crate) fn add_clerk(self: &Arc<Hosts>, reach: &[usize]) -> Host {
         let number = self.made.fetch_add(1, Ordering::SeqCst);
         let clients = self.clients(&Endpoint::Clerk(number).to_string());
-        let links = Arc::new(Links { clients, reach: Mutex::default() });
+        let links = Arc::new(ClerkLinks { clients, reach: Mutex::default() });
         links.set_reach(&self.network, reach);
         no_preempt(|| self.links.lock().insert(number, links.clone()));
         Host { number, links, hosts: self.clone() }
@@ -74,7 +74,7 @@ impl Hosts {
     /// Calls `servers` once for each existing clerk, and lets the clerk reach those servers and no others.
     pub(crate) fn set_reach<'a>(&self, servers: impl Fn() -> &'a [usize]) {
         self.run.note_fault();
-        let all: Vec<Arc<Links>> = no_preempt(|| self.links.lock().values().cloned().collect());
+        let all: Vec<Arc<ClerkLinks>> = no_preempt(|| self.links.lock().values().cloned().collect());
         all.iter().for_each(|links| links.set_reach(&self.network, servers()));
     }
 
@@ -96,7 +96,7 @@ impl Hosts {
     }
 }
 
-impl Links {
+impl ClerkLinks {
     fn set_reach(&self, network: &Network, servers: &[usize]) {
         no_preempt(|| *self.reach.lock() = servers.to_vec());
         for (server, client) in self.clients.iter().enumerate() {

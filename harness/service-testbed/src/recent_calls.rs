@@ -28,25 +28,25 @@ const SLOW: Duration = Duration::from_millis(100);
 pub struct RecentCalls<C> {
     run: Run,
     caller: fn(Endpoint, Endpoint) -> Option<C>,
-    seen: Mutex<Seen<C>>,
+    seen: Mutex<CallsByCaller<C>>,
 }
 
-struct Seen<C> {
+struct CallsByCaller<C> {
     /// How many times a caller has switched to another server.
     switches: u64,
     /// By caller. The newest call is the last.
-    last: BTreeMap<C, VecDeque<Call>>,
+    last: BTreeMap<C, VecDeque<RecentCall>>,
 }
 
-struct Call {
+struct RecentCall {
     id: CallId,
     to: Endpoint,
     method: &'static Method,
     at: Duration,
-    progress: Progress,
+    progress: CallState,
 }
 
-enum Progress {
+enum CallState {
     /// The call is under way or lost, or its reply is too long to be a refusal.
     Unknown,
     Handled {
@@ -66,7 +66,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
         network: &Network,
         caller: fn(Endpoint, Endpoint) -> Option<C>,
     ) -> Arc<RecentCalls<C>> {
-        let seen = Mutex::new(Seen { switches: 0, last: BTreeMap::new() });
+        let seen = Mutex::new(CallsByCaller { switches: 0, last: BTreeMap::new() });
         let calls = Arc::new(RecentCalls { run: run.clone(), caller, seen });
         network.observe(calls.clone());
         calls
@@ -88,7 +88,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             let seen = self.seen.lock();
             let last = seen.last.get(&caller)?;
             let newest = last.back()?;
-            if let Progress::Handled { since } = newest.progress {
+            if let CallState::Handled { since } = newest.progress {
                 if self.run.elapsed() >= since + LONG {
                     return Some(format!(
                         "{} has not answered the request of {name} that arrived at {}",
@@ -99,14 +99,14 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             }
             let mut answers: BTreeMap<Endpoint, String> = BTreeMap::new();
             for call in last {
-                let Progress::Answered { at, bytes } = &call.progress else { continue };
+                let CallState::Answered { at, bytes } = &call.progress else { continue };
                 let answer = call.decode(bytes)?;
                 let took = at.saturating_sub(call.at);
                 let took = if took < SLOW { String::new() } else { format!(" after {}", seconds(took)) };
                 answers.insert(call.to, format!("{answer}{took}"));
             }
-            let is_held = |call: &&Call| {
-                matches!(call.progress, Progress::Handled { since } if self.run.elapsed() >= since + SLOW)
+            let is_held = |call: &&RecentCall| {
+                matches!(call.progress, CallState::Handled { since } if self.run.elapsed() >= since + SLOW)
                     && !answers.contains_key(&call.to)
             };
             let held = last.iter().find(is_held);
@@ -118,7 +118,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
     }
 }
 
-impl Call {
+impl RecentCall {
     fn decode(&self, bytes: &[u8]) -> Option<String> {
         let envelope = Envelope {
             id: MessageId(0),
@@ -146,24 +146,24 @@ impl<C: Ord + Send + 'static> Observer for RecentCalls<C> {
             let at = self.run.elapsed();
             let mut seen = self.seen.lock();
             if (kind, event.step) == (Kind::Request, Step::Sent) {
-                let Seen { switches, last } = &mut *seen;
+                let CallsByCaller { switches, last } = &mut *seen;
                 let last = last.entry(caller).or_default();
                 *switches += u64::from(last.back().is_some_and(|call| call.to != to));
                 if last.len() == REMEMBERED {
                     last.pop_front();
                 }
-                last.push_back(Call { id, to, method, at, progress: Progress::Unknown });
+                last.push_back(RecentCall { id, to, method, at, progress: CallState::Unknown });
                 return;
             }
             let calls = seen.last.get_mut(&caller).into_iter().flatten();
             let Some(call) = calls.rev().find(|call| call.id == id) else { return };
             call.progress = match (kind, event.step) {
-                (Kind::Request, Step::Delivered) => Progress::Handled { since: at },
+                (Kind::Request, Step::Delivered) => CallState::Handled { since: at },
                 (Kind::Reply, Step::Delivered) => match bytes.filter(|bytes| bytes.len() <= REPLY_BYTES) {
-                    Some(bytes) => Progress::Answered { at, bytes: bytes.to_vec() },
-                    None => Progress::Unknown,
+                    Some(bytes) => CallState::Answered { at, bytes: bytes.to_vec() },
+                    None => CallState::Unknown,
                 },
-                (_, Step::Dropped(_)) => Progress::Unknown,
+                (_, Step::Dropped(_)) => CallState::Unknown,
                 _ => return,
             };
         });

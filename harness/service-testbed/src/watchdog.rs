@@ -20,27 +20,27 @@ pub const PATIENCE: Duration = OPERATION.duration();
 pub struct Watchdog {
     run: Run,
     /// The operations that have not returned, oldest first.
-    watched: Arc<Mutex<BTreeMap<u64, Arc<Watched>>>>,
+    watched: Arc<Mutex<BTreeMap<u64, Arc<WatchedOperation>>>>,
 }
 
 /// An operation that has not returned.
 #[derive(Clone, Copy, Debug)]
-pub struct Pending {
+pub struct PendingOperation {
     /// When it began, by the run's clock.
     pub since: Duration,
     /// The line of the test that began it.
     pub place: &'static Location<'static>,
 }
 
-struct Watched {
-    pending: Pending,
+struct WatchedOperation {
+    pending: PendingOperation,
     thread: Thread,
     demand: Demand,
     rule: &'static Rule,
-    message: Box<dyn Fn(Pending) -> String + Send + Sync>,
+    message: Box<dyn Fn(PendingOperation) -> String + Send + Sync>,
 }
 
-impl Pending {
+impl PendingOperation {
     /// The test's line that began the operation, between `before` and `after`. Empty if the harness began it.
     pub(crate) fn shown_place(self, before: &str, after: &str) -> String {
         if is_in_harness(self.place.file()) {
@@ -72,19 +72,20 @@ impl Watchdog {
     pub fn call<T>(
         &self,
         rule: &'static Rule,
-        message: impl Fn(Pending) -> String + Send + Sync + 'static,
+        message: impl Fn(PendingOperation) -> String + Send + Sync + 'static,
         operation: impl FnOnce() -> T,
     ) -> T {
         self.run.check_on();
-        let pending = Pending { since: self.run.elapsed(), place: Location::caller() };
+        let pending = PendingOperation { since: self.run.elapsed(), place: Location::caller() };
         let (thread, demand) = (thread::current(), self.run.demand(OPERATION));
-        let number = self.begin(Watched { pending, thread, demand, rule, message: Box::new(message) });
+        let number =
+            self.begin(WatchedOperation { pending, thread, demand, rule, message: Box::new(message) });
         let answer = operation();
         self.end(number);
         answer
     }
 
-    fn begin(&self, operation: Watched) -> u64 {
+    fn begin(&self, operation: WatchedOperation) -> u64 {
         no_preempt(|| {
             let mut watched = self.watched.lock();
             let number = watched.last_key_value().map_or(0, |(last, _)| last + 1);

@@ -15,7 +15,8 @@ use labtest::{Node, NodeContext, Run, TestName};
 use linearizability::Model;
 use parking_lot::Mutex;
 use service_testbed::{
-    Actor, Cast, Clerks, Cloned, End, Groups, MessageControl, Net, Recordable, Request, Round, Setup, Testbed,
+    Actor, Cast, Clerks, Cloned, End, Groups, MessageControl, Net, Recordable, RequestSummary, Round, Setup,
+    Testbed,
 };
 
 #[global_allocator]
@@ -75,8 +76,8 @@ impl Model for Counter {
 impl Recordable for Counter {
     type Answers = Cloned;
 
-    fn request((): &()) -> Request<'_> {
-        Request { name: "increment", key: "", value: None }
+    fn request((): &()) -> RequestSummary<'_> {
+        RequestSummary { name: "increment", key: "", value: None }
     }
 
     fn shown<'a>((): &(), answer: &'a u64) -> Option<Cow<'a, str>> {

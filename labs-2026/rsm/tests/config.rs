@@ -51,7 +51,7 @@ pub(crate) struct Config {
     testbed: Testbed<AnyServer>,
     ledger: Arc<Ledger>,
     /// The last life of each server. The test bed owns them, so that a crash drops the student's handle.
-    lives: Arc<Mutex<[Weak<Life>; ALL.len()]>>,
+    lives: Arc<Mutex<[Weak<RunningServer>; ALL.len()]>>,
 }
 
 /// Tests use the test bed directly for servers and links, and its run for phases, checks and time.
@@ -64,13 +64,13 @@ impl Deref for Config {
 }
 
 /// A server between a start and a crash.
-struct Life {
+struct RunningServer {
     rsm: Rsm<Counter>,
     incarnation: Arc<Incarnation>,
 }
 
-impl Life {
-    fn into_server(self: Arc<Life>) -> AnyServer {
+impl RunningServer {
+    fn into_server(self: Arc<RunningServer>) -> AnyServer {
         let raft = self.rsm.raft();
         let peer = raft.clone();
         AnyServer {
@@ -88,7 +88,7 @@ impl Config {
         let make = move |NodeContext { me, peers, disk, incarnation, .. }| {
             let peers = peers.into_iter().map(RaftClient::new).collect();
             let rsm = Rsm::new(peers, me, disk, max_raft_state, Counter::new(incarnation.clone(), &shared));
-            let life = Arc::new(Life { rsm, incarnation });
+            let life = Arc::new(RunningServer { rsm, incarnation });
             no_preempt(|| all.lock()[me] = Arc::downgrade(&life));
             life.into_server()
         };
@@ -99,7 +99,7 @@ impl Config {
     }
 
     /// `None` if the server is down.
-    fn life(&self, server: usize) -> Option<Arc<Life>> {
+    fn life(&self, server: usize) -> Option<Arc<RunningServer>> {
         no_preempt(|| self.lives.lock()[server].upgrade()).filter(|life| life.incarnation.is_alive())
     }
 

@@ -7,7 +7,7 @@ use labnode::membership::{self, Members};
 use labtest::{Demand, Rule, Violation, rules, servers, show};
 
 use super::limits::{CHANGE, CHOSEN_LEADER, MEMBERS_AGREE};
-use super::tenure::Request;
+use super::tenure::LeaderCall;
 use super::{Config, ELECTIONS};
 
 /// How often a test elects its first leader. A server whose requests were lost may have a higher term, and depose it.
@@ -89,7 +89,7 @@ impl Config {
         let (node, incarnation) = self.cluster.node(server)?;
         let offer =
             || self.cluster.offer(&incarnation, command.as_bytes(), || node.raft.start(command.into()));
-        self.request(server, Request::Start, offer).ok()
+        self.request(server, LeaderCall::Start, offer).ok()
     }
 
     /// Gives a command to the leader until all running and connected members have applied it. Returns the leader.

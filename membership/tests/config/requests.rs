@@ -8,7 +8,7 @@ use labtest::{Violation, rules};
 
 use super::Config;
 use super::limits::{CHANGE, STEP_DOWN, TRANSFER};
-use super::tenure::Request;
+use super::tenure::LeaderCall;
 
 impl Config {
     /// The answer of a server to `members`; empty if it is crashed.
@@ -69,7 +69,7 @@ impl Config {
             answer
         };
         let record = || self.cluster.change(&incarnation, change, after.as_ref().unwrap_or(&before), call);
-        let start = self.request(server, Request::Change(change), record)?;
+        let start = self.request(server, LeaderCall::Change(change), record)?;
         self.accepted.lock().extend(after.map(|after| (start.index, after)));
         Ok(start)
     }
@@ -165,7 +165,7 @@ impl Config {
         let (node, incarnation) = self.cluster.node(server).ok_or(Refused::NotLeader)?;
         let record =
             || self.cluster.transfer(&incarnation, target, || node.raft.membership().transfer(target));
-        self.request(server, Request::Transfer, record)
+        self.request(server, LeaderCall::Transfer, record)
     }
 
     /// Asks a leader for a transfer that it must accept.

@@ -39,7 +39,7 @@ struct Tenure {
 
 /// A call that only a leader accepts.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Request {
+pub(super) enum LeaderCall {
     Start,
     Change(MemberChange),
     Transfer,
@@ -158,7 +158,7 @@ impl Config {
     pub(super) fn request<T, E>(
         &self,
         server: usize,
-        request: Request,
+        request: LeaderCall,
         call: impl FnOnce() -> Result<T, E>,
     ) -> Result<T, E> {
         let (term, asked) = (self.leads(server), now());
@@ -183,12 +183,12 @@ impl Config {
             "a request during its transfer, which lasts for the longest election timeout",
         );
         match request {
-            Request::Start => {}
-            Request::Change(change) => {
+            LeaderCall::Start => {}
+            LeaderCall::Change(change) => {
                 tenure.change = Some(asked);
                 tenure.added = if let MemberChange::Add(server) = change { Some(server) } else { None };
             }
-            Request::Transfer => {
+            LeaderCall::Transfer => {
                 let is_uncommitted = tenure.change.is_some_and(|change| !self.has_majority(server, change));
                 refuse_if(is_uncommitted, "a transfer before its latest configuration was committed");
                 tenure.transfer = Some(asked);

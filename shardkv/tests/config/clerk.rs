@@ -3,7 +3,9 @@
 use labtest::{Rule, rules};
 use linearizability::models::{KvInput, KvStore};
 use service_testbed::kv::{self, Expected, WrongRead, appends};
-use service_testbed::{ClerkLog, Deferred, Host, Pending, Recordable, Request, call_text, clerk_name};
+use service_testbed::{
+    ClerkLog, Deferred, Host, PendingOperation, Recordable, RequestSummary, call_text, clerk_name,
+};
 
 use super::{Config, EACH, adapter, members, shard_of};
 
@@ -34,7 +36,7 @@ impl Config {
     }
 
     /// The message for an operation of a clerk that has not returned.
-    fn overdue(&self, clerk: usize, input: &KvInput, pending: Pending) -> String {
+    fn overdue(&self, clerk: usize, input: &KvInput, pending: PendingOperation) -> String {
         let shard = shard_of(input.key());
         let (operation, name) = (call_text::<KvStore>(input), clerk_name(clerk));
         let calls = self.calls.why_unanswered(clerk, &name).map_or(String::new(), |calls| calls + "\n");
@@ -51,7 +53,7 @@ impl kv::Store for Supervised {
     fn execute(&mut self, input: &KvInput) -> String {
         let Supervised { cfg, host, log, clerk } = self;
         let number = host.number();
-        let Request { key, value: written, .. } = KvStore::request(input);
+        let RequestSummary { key, value: written, .. } = KvStore::request(input);
         if let Some(text) = written {
             cfg.owners.begin(number, key, text);
         }

@@ -28,7 +28,7 @@ pub(super) struct Owners(Mutex<Writes>);
 #[derive(Default)]
 struct Writes {
     /// The writes that have returned or may still return, in the order in which they were called.
-    all: Vec<Write>,
+    all: Vec<KeyWrite>,
     /// A logical clock, which advances at each call, each return and each change of the configuration.
     clock: u64,
     /// By clerk: its write that has not returned.
@@ -39,7 +39,7 @@ struct Writes {
     changes: Vec<(u64, Vec<u64>)>,
 }
 
-struct Write {
+struct KeyWrite {
     clerk: usize,
     key: String,
     /// The text that was written.
@@ -84,7 +84,7 @@ impl Owners {
             writes.clock += 1;
             let (called, place) = (writes.clock, writes.all.len());
             let (key, text, answered) = (key.to_owned(), text.to_owned(), BTreeSet::new());
-            writes.all.push(Write { clerk, key, text, by: None, called, returned: None, answered });
+            writes.all.push(KeyWrite { clerk, key, text, by: None, called, returned: None, answered });
             writes.under_way.insert(clerk, place);
         });
     }
@@ -180,7 +180,7 @@ fn was_unassigned(writes: &Writes, shard: usize) -> bool {
 }
 
 fn moved(writes: &Writes, clerk: usize, key: &str, text: &str) -> Option<(u64, u64)> {
-    let is_meant = |write: &&Write| write.key == key && write.text == text && write.by.is_some();
+    let is_meant = |write: &&KeyWrite| write.key == key && write.text == text && write.by.is_some();
     let write = writes.all.iter().rfind(is_meant)?;
     let (from, to) = (write.by?, *writes.last_group.get(&clerk)?);
     let shard = shard_of(key);
@@ -188,7 +188,7 @@ fn moved(writes: &Writes, clerk: usize, key: &str, text: &str) -> Option<(u64, u
     (from != to || writes.changes.iter().any(has_left)).then_some((from, to))
 }
 
-fn violation(writes: &[Write], configurations: &BTreeMap<u64, Configuration>) -> Option<String> {
+fn violation(writes: &[KeyWrite], configurations: &BTreeMap<u64, Configuration>) -> Option<String> {
     // Calls and returns in their order. At its call, a write gets a lower limit: the latest configuration in
     // which an earlier write must have been executed.
     let mut steps: Vec<(u64, usize, bool)> = Vec::new();
@@ -248,9 +248,9 @@ mod tests {
         [(1, 7), (2, 8), (3, 7)].map(|(number, id)| (number, config(number, id))).into()
     }
 
-    fn write(called: u64, returned: u64, answered: &[u64]) -> Write {
+    fn write(called: u64, returned: u64, answered: &[u64]) -> KeyWrite {
         let (by, answered) = (answered.last().copied(), answered.iter().copied().collect());
-        Write {
+        KeyWrite {
             clerk: 0,
             key: "0".to_owned(),
             text: "x".to_owned(),
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn a_shard_was_unassigned_until_the_next_write() {
-        let after = |all: Vec<Write>| {
+        let after = |all: Vec<KeyWrite>| {
             let changes = vec![(1, vec![7; SHARDS]), (4, vec![0; SHARDS]), (5, vec![8; SHARDS])];
             was_unassigned(&Writes { all, changes, ..Writes::default() }, 8)
         };
@@ -293,7 +293,7 @@ mod tests {
     #[test]
     fn a_text_that_was_written_once_and_occurs_twice_is_reported() {
         let of = |texts: &[&str], value: &str| {
-            let all = texts.iter().map(|text| Write { text: text.to_string(), ..write(2, 3, &[7]) });
+            let all = texts.iter().map(|text| KeyWrite { text: text.to_string(), ..write(2, 3, &[7]) });
             let owners = Owners(Mutex::new(Writes { all: all.collect(), ..Writes::default() }));
             owners.repeated("0", value)
         };

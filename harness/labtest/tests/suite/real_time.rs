@@ -64,7 +64,7 @@ fn fail(run: &Run, how: &str) {
             let _clerk = ClientHost::new(run, "clerk");
             run.fail(text)
         }
-        "an objection" => run.object(rules::COMMIT.broken(text)),
+        "a violation" => run.object(rules::COMMIT.broken(text)),
         _ => panic!("{text}"),
     }
 }
@@ -88,7 +88,7 @@ fn assert_verdict(how: &str, passes: bool) {
 #[test]
 fn a_failure_that_no_delay_explains_is_final() {
     for how in [
-        "an objection after elections",
+        "a violation after elections",
         "a panic after elections",
         "a wrong value after elections",
         "a wrong answer after elections",

@@ -16,12 +16,12 @@ const NOWHERE_ELSE: &str = "this test is about: a new server's state comes only 
 
 /// A server, and the messages that it applies.
 #[derive(Clone)]
-struct Server {
+struct BarePeer {
     raft: Peer,
     applied: Receiver<ApplyMsg>,
 }
 
-impl Node for Server {
+impl Node for BarePeer {
     fn services(&self) -> Vec<labrpc::Service> {
         vec![self.raft.service()]
     }
@@ -44,7 +44,7 @@ impl Testbed {
         let fresh = FreshCluster::start(self, self.servers(), |me, peers, disk| {
             let (apply, applied) = crossbeam_channel::unbounded();
             let raft = solution().new_peer(peers, me, disk, apply);
-            Server { raft, applied }
+            BarePeer { raft, applied }
         });
         for (server, begins) in fresh.nodes().iter().map(Node::state).enumerate() {
             self.check_under(&rules::NO_SHARED_STATE, begins.term < term, || {
@@ -66,7 +66,7 @@ impl Testbed {
                 start.index
             )
         });
-        for (server, Server { applied, .. }) in fresh.nodes().iter().enumerate() {
+        for (server, BarePeer { applied, .. }) in fresh.nodes().iter().enumerate() {
             let received = || applied.try_recv().ok();
             let first = self.must(RESPONSE, received, || {
                 rules::NO_AGREEMENT.broken(format!(

@@ -7,16 +7,16 @@ use linearizability::{History, Operation, Pooled, Text, TextPool};
 use test_runner::events::Outcome;
 
 use super::evidence;
-use crate::history::{AnswerStore, Recordable, Request};
+use crate::history::{AnswerStore, Recordable, RequestSummary};
 
 impl Recordable for KvStore {
     type Answers = PooledValues;
 
-    fn request(input: &KvInput) -> Request<'_> {
+    fn request(input: &KvInput) -> RequestSummary<'_> {
         match input {
-            KvInput::Get { key } => Request { name: "get", key, value: None },
-            KvInput::Put { key, value } => Request { name: "put", key, value: Some(value) },
-            KvInput::Append { key, value } => Request { name: "append", key, value: Some(value) },
+            KvInput::Get { key } => RequestSummary { name: "get", key, value: None },
+            KvInput::Put { key, value } => RequestSummary { name: "put", key, value: Some(value) },
+            KvInput::Append { key, value } => RequestSummary { name: "append", key, value: Some(value) },
         }
     }
 

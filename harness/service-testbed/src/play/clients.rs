@@ -1,4 +1,4 @@
-//! [`Clients`]: the clerks and controllers of a scenario, each with at most one operation under way.
+//! [`PlayedClients`]: the clerks and controllers of a scenario, each with at most one operation under way.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use super::moves::{Change, Operation, Submission};
 use crate::shards::Configuration;
 use crate::versioned::{self, PutError};
 
-pub(super) struct Clients<'a> {
+pub(super) struct PlayedClients<'a> {
     lab: Lab,
     service: &'a Service,
-    idle: BTreeMap<char, Client>,
-    pub(super) busy: BTreeMap<char, Busy>,
+    idle: BTreeMap<char, PlayedClient>,
+    pub(super) busy: BTreeMap<char, RunningOperation>,
     pub(super) retired: Vec<char>,
     /// The version that each key has at least, by the results so far.
     versions: BTreeMap<String, u64>,
@@ -26,15 +26,15 @@ pub(super) struct Clients<'a> {
     submitted: u64,
 }
 
-enum Client {
+enum PlayedClient {
     Clerk(StoreClerk),
     Administrator(Box<dyn Administrator>),
 }
 
 /// An operation that is under way.
-pub(super) struct Busy {
+pub(super) struct RunningOperation {
     pub(super) begun: Begun,
-    task: Task<(Client, Returned)>,
+    task: Task<(PlayedClient, OperationResult)>,
 }
 
 /// The beginning of an operation.
@@ -49,7 +49,7 @@ pub(super) struct Begun {
 }
 
 /// The result of an operation, as far as later moves depend on it. The history has the rest.
-pub(super) enum Returned {
+pub(super) enum OperationResult {
     /// The key has at least this version. A store without versions always has 0.
     OfKey(u64),
     /// The refusal of a change, and the latest configuration afterwards.
@@ -63,10 +63,10 @@ pub(super) fn number_of(letter: char) -> usize {
     usize::from(letter as u8 - b'A')
 }
 
-impl<'a> Clients<'a> {
-    pub(super) fn new(lab: Lab, service: &'a Service) -> Clients<'a> {
+impl<'a> PlayedClients<'a> {
+    pub(super) fn new(lab: Lab, service: &'a Service) -> PlayedClients<'a> {
         let (idle, busy, retired, versions, abandoned) = Default::default();
-        Clients { lab, service, idle, busy, retired, versions, abandoned, submitted: 0 }
+        PlayedClients { lab, service, idle, busy, retired, versions, abandoned, submitted: 0 }
     }
 
     /// A client's name on the network.
@@ -114,39 +114,38 @@ impl<'a> Clients<'a> {
         self.submitted += u64::from(matches!(operation, Operation::Submit(_)));
         let task = self.service.testbed.spawn(self.thread(letter), move || {
             let returned = match &mut client {
-                Client::Clerk(StoreClerk::Appends(execute)) => {
+                PlayedClient::Clerk(StoreClerk::Appends(execute)) => {
                     execute(&observe(|| input(&operation)));
-                    Returned::OfKey(0)
+                    OperationResult::OfKey(0)
                 }
-                Client::Clerk(StoreClerk::Versions(clerk)) => {
-                    Returned::OfKey(with_versions(clerk, &operation, known, is_exact))
+                PlayedClient::Clerk(StoreClerk::Versions(clerk)) => {
+                    OperationResult::OfKey(with_versions(clerk, &operation, known, is_exact))
                 }
-                Client::Clerk(StoreClerk::Submissions(submit)) => {
+                PlayedClient::Clerk(StoreClerk::Submissions(submit)) => {
                     let Operation::Submit(submission) = operation else {
                         unreachable!("the parser accepts only the operations that the lab has")
                     };
-                    Returned::Submitted(submit(submission, is_alone))
+                    OperationResult::Submitted(submit(submission, is_alone))
                 }
-                Client::Administrator(administrator) => administer(&mut **administrator, change),
+                PlayedClient::Administrator(administrator) => administer(&mut **administrator, change),
             };
             (client, returned)
         });
-        self.busy.insert(letter, Busy { begun, task });
+        self.busy.insert(letter, RunningOperation { begun, task });
     }
 
-    fn make(&self, letter: char, operation: &Operation) -> Client {
+    fn make(&self, letter: char, operation: &Operation) -> PlayedClient {
         self.service.testbed.hosts().number_next(number_of(letter));
         let made = match operation.is_of_configuration() {
-            false => self.service.clerk.as_ref().map(|make| Client::Clerk(make(None))),
-            true => self.service.administrator.as_ref().map(|make| Client::Administrator(make(letter))),
+            false => self.service.clerk.as_ref().map(|make| PlayedClient::Clerk(make(None))),
+            true => self.service.administrator.as_ref().map(|make| PlayedClient::Administrator(make(letter))),
         };
         made.expect("the parser accepts only the operations that the lab has")
     }
 
     /// Whether a put to this key may take effect at any moment.
     fn may_be_written(&self, key: &str) -> bool {
-        let writes =
-            |busy: &Busy| matches!(&busy.begun.operation, Operation::Put { key: its, .. } if its == key);
+        let writes = |busy: &RunningOperation| matches!(&busy.begun.operation, Operation::Put { key: its, .. } if its == key);
         self.busy.values().any(writes) || self.abandoned.iter().any(|other| other == key)
     }
 
@@ -155,12 +154,12 @@ impl<'a> Clients<'a> {
     }
 
     /// Takes one operation that has returned, and makes its client idle.
-    pub(super) fn take_finished(&mut self) -> Option<(char, Begun, Returned)> {
+    pub(super) fn take_finished(&mut self) -> Option<(char, Begun, OperationResult)> {
         let (&letter, _) = self.busy.iter().find(|(_, busy)| busy.task.is_done_within(Duration::ZERO))?;
-        let Busy { begun, task } = self.busy.remove(&letter)?;
+        let RunningOperation { begun, task } = self.busy.remove(&letter)?;
         let (client, returned) = task.join();
         self.idle.insert(letter, client);
-        if let (Some(key), Returned::OfKey(version)) = (begun.operation.key(), &returned) {
+        if let (Some(key), OperationResult::OfKey(version)) = (begun.operation.key(), &returned) {
             self.versions.insert(key.to_owned(), self.version(key).max(*version));
         }
         Some((letter, begun, returned))
@@ -207,7 +206,7 @@ fn with_versions(clerk: &mut versioned::TestClerk, operation: &Operation, known:
     }
 }
 
-fn administer(administrator: &mut dyn Administrator, change: Option<Change>) -> Returned {
+fn administer(administrator: &mut dyn Administrator, change: Option<Change>) -> OperationResult {
     let refusal = change.and_then(|change| administrator.change(change).err());
-    Returned::OfConfiguration(refusal, administrator.query())
+    OperationResult::OfConfiguration(refusal, administrator.query())
 }

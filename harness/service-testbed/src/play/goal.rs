@@ -9,7 +9,7 @@ use test_runner::events::EventKind;
 use test_runner::{Run, observe};
 
 /// An append or a put.
-struct Write<'a> {
+struct GoalWrite<'a> {
     id: u64,
     key: &'a str,
     /// `None` for a put.
@@ -19,7 +19,7 @@ struct Write<'a> {
 
 /// How far the operations so far have come towards the goal.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Progress {
+struct GoalProgress {
     has_open_append: bool,
     /// Whether a get has read the text of an append before that has returned.
     has_read_open_append: bool,
@@ -30,7 +30,7 @@ struct Progress {
 /// Returns the state of the goal, and attaches its milestones to the run. Call it between two moves.
 pub(super) fn look(run: &Run, task: &str) -> Goal {
     observe(|| {
-        let progress = run.events(|events| Progress::of(events.kept().map(|event| &event.what)));
+        let progress = run.events(|events| GoalProgress::of(events.kept().map(|event| &event.what)));
         run.attached(|attached| attached.narration.milestones = progress.milestones());
         let reached = progress.doubled.map(|value| {
             format!(
@@ -42,15 +42,15 @@ pub(super) fn look(run: &Run, task: &str) -> Goal {
     })
 }
 
-impl Progress {
-    fn of<'a>(events: impl Iterator<Item = &'a EventKind>) -> Progress {
-        let (mut progress, mut writes, mut gets) = (Progress::default(), Vec::new(), Vec::new());
+impl GoalProgress {
+    fn of<'a>(events: impl Iterator<Item = &'a EventKind>) -> GoalProgress {
+        let (mut progress, mut writes, mut gets) = (GoalProgress::default(), Vec::new(), Vec::new());
         for event in events {
             match event {
                 EventKind::Call { id, op: "get", key, .. } => gets.push((*id, key.as_str())),
                 EventKind::Call { id, op, key, value, .. } => {
                     let appended = value.as_deref().filter(|_| *op == "append");
-                    writes.push(Write { id: *id, key, appended, has_returned: false });
+                    writes.push(GoalWrite { id: *id, key, appended, has_returned: false });
                 }
                 EventKind::Return { id, value } => {
                     writes.iter_mut().for_each(|write| write.has_returned |= write.id == *id);
@@ -69,7 +69,7 @@ impl Progress {
     }
 
     /// A get has returned `value`, after these writes to its key have begun.
-    fn read(&mut self, value: &str, writes: &[&Write<'_>]) {
+    fn read(&mut self, value: &str, writes: &[&GoalWrite<'_>]) {
         // With other writes, a value does not show which append has made which part of it.
         let Some(text) = writes.first().and_then(|first| first.appended) else { return };
         if writes.iter().any(|write| write.appended != Some(text)) {
@@ -110,7 +110,7 @@ mod tests {
 
     /// The words are `1+hi` for the call of append 1, `1=hi` for that of a put, `1?` for that of a get, and `1:hi` for
     /// a return.
-    fn progress(history: &str) -> Progress {
+    fn progress(history: &str) -> GoalProgress {
         let event = |word: &str| {
             let (id, text) = (word[..1].parse().unwrap(), Some(word[2..].to_owned()));
             let call = |op| EventKind::Call {
@@ -127,7 +127,7 @@ mod tests {
                 _ => EventKind::Return { id, value: text },
             }
         };
-        Progress::of(Vec::from_iter(history.split(' ').map(event)).iter())
+        GoalProgress::of(Vec::from_iter(history.split(' ').map(event)).iter())
     }
 
     #[test]

@@ -15,10 +15,10 @@ use crate::shards::Configuration;
 /// Only observers use it, so that describing a scenario does not change its run.
 pub(super) struct Narrator {
     run: Run,
-    notes: Arc<Mutex<Vec<Note>>>,
+    notes: Arc<Mutex<Vec<MoveNote>>>,
 }
 
-struct Note {
+struct MoveNote {
     narrated: NarratedMove,
     /// A trouble is told only once it has hit a message.
     trouble: Option<Trouble>,
@@ -36,7 +36,7 @@ impl Narrator {
         let (over, all, wire) = (self.run.clone(), self.notes.clone(), wire.clone());
         self.run.judge_afterwards(move || {
             let hits = wire.with(|links| links.hits.clone());
-            let finish = |Note { mut narrated, trouble, haste }| {
+            let finish = |MoveNote { mut narrated, trouble, haste }| {
                 let hit = hits.get(&narrated.number).copied();
                 for more in
                     trouble.and_then(|trouble| sentences::of_trouble(trouble, hit)).into_iter().chain(haste)
@@ -80,7 +80,7 @@ impl Narrator {
         };
         let mut notes = self.notes.lock();
         narrated.cut_links = notes.last().map(|last| last.narrated.cut_links.clone()).unwrap_or_default();
-        notes.push(Note { narrated, trouble, haste: one.then.map(sentences::of_haste) });
+        notes.push(MoveNote { narrated, trouble, haste: one.then.map(sentences::of_haste) });
     }
 
     pub(super) fn cut_links_are(&self, links: impl FnOnce() -> Vec<[usize; 2]>) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use test_runner::events::{EventKind, Suspect};
 use test_runner::{Violation, observe, rules};
 
-use super::clients::{Begun, Clients, Returned};
+use super::clients::{Begun, OperationResult, PlayedClients};
 use super::lab::{CONTROLLER, Control, Lab, Service, Store};
 use super::late_messages::LateMessages;
 use super::moves::{
@@ -41,7 +41,7 @@ pub(super) struct Player<'a> {
     testbed: &'a Testbed<AnyServer>,
     wire: Wire,
     pub(super) servers: Servers,
-    clients: Clients<'a>,
+    clients: PlayedClients<'a>,
     shards: Shards,
     late: LateMessages<'a>,
     pub(super) narrator: Narrator,
@@ -68,7 +68,7 @@ impl<'a> Player<'a> {
             lab,
             testbed,
             servers: Servers::new(testbed, &wire),
-            clients: Clients::new(lab, service),
+            clients: PlayedClients::new(lab, service),
             shards: Shards::new(lab, service.configuration.clone()),
             late: LateMessages::new(testbed, &wire),
             narrator: Narrator::new(testbed),
@@ -437,18 +437,18 @@ impl<'a> Player<'a> {
             }
             let name = || sentences::operation_of(&self.lab, client, &operation);
             match returned {
-                Returned::OfKey(_) => {
+                OperationResult::OfKey(_) => {
                     let shard = operation.key().and_then(|key| self.shard_of(key));
                     let group = self.wire.with(|links| links.only_replier(&endpoint));
                     if let Some((shard, group)) = shard.zip(group) {
                         self.shards.note_answer(shard, group, configuration);
                     }
                 }
-                Returned::Submitted(_) if client == FILLER => {}
-                Returned::Submitted(result) => {
+                OperationResult::Submitted(_) if client == FILLER => {}
+                OperationResult::Submitted(result) => {
                     self.narrator.add_effect(|| sentences::submit_ends(&name(), result.as_deref()));
                 }
-                Returned::OfConfiguration(refusal, seen) => {
+                OperationResult::OfConfiguration(refusal, seen) => {
                     let can_lose = self.lab.has_controllers() && !matches!(operation, Operation::Query);
                     let result = refusal.as_deref().or(can_lose.then_some("Ok"));
                     self.narrator.add_effect(|| sentences::change_returns(&name(), result, &seen));

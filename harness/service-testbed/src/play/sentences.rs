@@ -10,7 +10,7 @@ use super::lab::{CONTROLLER, Lab};
 use super::moves::{
     Action, Change, Filter, Group, Messages, Operation, Role, Submission, Trouble, TroubleKind, Verb, listed,
 };
-use super::wire::{Hit, LateRequest};
+use super::wire::{LateRequest, TroubledCall};
 use crate::shards::Configuration;
 
 fn both(english: impl Into<String>, chinese: impl Into<String>) -> Bilingual {
@@ -184,11 +184,13 @@ fn of_filter(Filter { verb, messages, caller }: Filter) -> Bilingual {
 }
 
 /// The end of an operation's sentence. `None` if its trouble has hit no message.
-pub(super) fn of_trouble(Trouble { kind, nth }: Trouble, hit: Option<Hit>) -> Option<Bilingual> {
+pub(super) fn of_trouble(Trouble { kind, nth }: Trouble, hit: Option<TroubledCall>) -> Option<Bilingual> {
     let [request, reply] = match hit.filter(|_| nth > 1) {
         None => [both("its request", "它的请求"), both("the reply", "回复")],
-        Some(Hit { method, of_controller: Some(group), .. }) => of_controllers_call(method, group, nth),
-        Some(Hit { method, server, .. }) => [
+        Some(TroubledCall { method, of_controller: Some(group), .. }) => {
+            of_controllers_call(method, group, nth)
+        }
+        Some(TroubledCall { method, server, .. }) => [
             both(
                 format!("its `{method}` to server {server} (call {nth})"),
                 format!("它发给服务器 {server} 的 `{method}`（第 {nth} 次调用）"),

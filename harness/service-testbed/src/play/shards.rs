@@ -15,7 +15,7 @@ pub(super) struct Shards {
     /// The newest configuration that a client has got.
     pub(super) latest: Configuration,
     /// The operations that have not returned, by their client.
-    open: BTreeMap<char, Open>,
+    open: BTreeMap<char, OpenChange>,
     /// The number that the latest configuration has at least, by the changes that were accepted.
     accepted: u64,
     /// The number of changes that may have made a configuration, or may not.
@@ -33,7 +33,7 @@ pub(super) struct Shards {
     has_late_requests: bool,
 }
 
-struct Open {
+struct OpenChange {
     /// `None` for a query.
     change: Option<Change>,
     /// The value of [`Shards::accepted`] at its beginning.
@@ -145,7 +145,7 @@ impl Shards {
         }
         self.open.insert(
             client,
-            Open { change, accepted: self.accepted, has_rival, is_retired: false, predecessors },
+            OpenChange { change, accepted: self.accepted, has_rival, is_retired: false, predecessors },
         );
     }
 

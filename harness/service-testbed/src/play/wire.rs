@@ -18,9 +18,9 @@ const LOST: Fate = Fate::Drop(Notice::AtOnce);
 
 /// The state of the network's rule. Clones refer to the same one, and only observers lock it.
 #[derive(Clone)]
-pub(super) struct Wire(Arc<Mutex<Links>>);
+pub(super) struct Wire(Arc<Mutex<WireState>>);
 
-pub(super) struct Links {
+pub(super) struct WireState {
     lab: Lab,
     groups: Groups,
     /// The servers that take themselves for leaders.
@@ -30,17 +30,17 @@ pub(super) struct Links {
     /// If several match, the last one decides.
     pub(super) filters: Vec<Filter>,
     /// The calls of each client's last operation, by its name on the network.
-    calls: BTreeMap<String, Calls>,
+    calls: BTreeMap<String, OperationCalls>,
     retired: BTreeSet<String>,
     /// The messages that troubles have hit, by the number of their operation's move.
-    pub(super) hits: BTreeMap<usize, Hit>,
+    pub(super) hits: BTreeMap<usize, TroubledCall>,
     /// The requests that wait for `release`, oldest first.
     pub(super) late: Vec<LateRequest>,
     /// When one group last called another.
     pub(super) last_hand_over: Duration,
 }
 
-struct Calls {
+struct OperationCalls {
     /// The number of the move that began the operation.
     number: usize,
     trouble: Option<Trouble>,
@@ -56,7 +56,7 @@ struct Calls {
 
 /// The call that a trouble has hit.
 #[derive(Clone, Copy)]
-pub(super) struct Hit {
+pub(super) struct TroubledCall {
     pub(super) method: &'static str,
     pub(super) server: usize,
     /// The group of that server, if a controller has made the call.
@@ -78,7 +78,8 @@ impl Wire {
     pub(super) fn control(testbed: &Testbed<AnyServer>, lab: Lab) -> Wire {
         let (leaders, cut, filters, calls, retired, hits, late, last_hand_over) = Default::default();
         let groups = testbed.cluster().groups().clone();
-        let links = Links { lab, groups, leaders, cut, filters, calls, retired, hits, late, last_hand_over };
+        let links =
+            WireState { lab, groups, leaders, cut, filters, calls, retired, hits, late, last_hand_over };
         let wire = Wire(Arc::new(Mutex::new(links)));
         let its = wire.clone();
         testbed
@@ -87,12 +88,12 @@ impl Wire {
         wire
     }
 
-    pub(super) fn with<T>(&self, look: impl FnOnce(&mut Links) -> T) -> T {
+    pub(super) fn with<T>(&self, look: impl FnOnce(&mut WireState) -> T) -> T {
         observe(|| look(&mut self.0.lock()))
     }
 }
 
-impl Links {
+impl WireState {
     /// The client with this name on the network begins an operation.
     pub(super) fn begin(
         &mut self,
@@ -102,7 +103,8 @@ impl Links {
         is_of_configuration: bool,
     ) {
         let (requests, replies, repliers, is_cut_off) = Default::default();
-        let calls = Calls { number, trouble, is_of_configuration, requests, replies, repliers, is_cut_off };
+        let calls =
+            OperationCalls { number, trouble, is_of_configuration, requests, replies, repliers, is_cut_off };
         self.calls.insert(client.to_owned(), calls);
     }
 
@@ -234,7 +236,11 @@ impl Links {
         calls.is_cut_off = kind.cuts_client_off();
         let of_controller =
             (calls.is_of_configuration && self.lab.has_controllers()).then(|| self.groups.id_of(server));
-        self.hits.entry(calls.number).or_insert(Hit { method: message.method.method, server, of_controller });
+        self.hits.entry(calls.number).or_insert(TroubledCall {
+            method: message.method.method,
+            server,
+            of_controller,
+        });
         Some(fate)
     }
 }

@@ -10,7 +10,7 @@ use test_runner::rules;
 
 use super::configurations::{Configuration, Configurations};
 use crate::deferred::Deferred;
-use crate::watchdog::{Pending, Watchdog};
+use crate::watchdog::{PendingOperation, Watchdog};
 
 /// The names of each group's servers, by the group's id.
 type Members = BTreeMap<u64, Vec<String>>;
@@ -148,7 +148,7 @@ impl<K, C, R: Debug> Admin<K, C, R> {
     #[track_caller]
     fn call<T>(&mut self, operation: String, call: impl FnOnce(&mut K) -> T) -> T {
         let endpoint = Endpoint::of(&self.name);
-        let message = move |pending: Pending| {
+        let message = move |pending: PendingOperation| {
             // `operation` is formatted in every run, where a text of another length can change the schedule. So the
             // clerk gets its letter only now.
             let name = endpoint.to_string();

@@ -8,7 +8,7 @@ use super::admin::Admin;
 use super::configurations::Configuration;
 use crate::play::{Administrator, Change};
 
-struct Clerk<K, C, R> {
+struct ControllerClerk<K, C, R> {
     admin: Admin<K, C, R>,
     groups: Groups,
     asks_for_all: bool,
@@ -18,11 +18,11 @@ impl<K: Send + 'static, C: 'static, R: Debug + 'static> Admin<K, C, R> {
     /// This clerk for a scenario. `groups` are the servers of the run. If they are only the controller's, the groups
     /// that join have invented names, and each query asks for all configurations again.
     pub fn into_administrator(self, groups: &Groups) -> Box<dyn Administrator> {
-        Box::new(Clerk { admin: self, groups: groups.clone(), asks_for_all: groups.is_single() })
+        Box::new(ControllerClerk { admin: self, groups: groups.clone(), asks_for_all: groups.is_single() })
     }
 }
 
-impl<K: Send, C, R: Debug> Administrator for Clerk<K, C, R> {
+impl<K: Send, C, R: Debug> Administrator for ControllerClerk<K, C, R> {
     fn change(&mut self, change: Change) -> Result<(), String> {
         let result = match change {
             Change::Join(ids) => {

@@ -13,10 +13,10 @@ use crate::load::Stop;
 
 /// The number of puts that have taken effect, and of those that may have, for each key.
 #[derive(Clone, Debug, Default)]
-pub struct Tally(BTreeMap<String, Puts>);
+pub struct Tally(BTreeMap<String, PutCounts>);
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Puts {
+struct PutCounts {
     done: u64,
     maybe: u64,
 }
@@ -73,10 +73,10 @@ impl Tally {
     }
 }
 
-impl Puts {
+impl PutCounts {
     /// The violation by a key that has this version after these puts, if there is one.
     fn violation(self, version: u64) -> Option<String> {
-        let Puts { done, maybe } = self;
+        let PutCounts { done, maybe } = self;
         let why = match version {
             _ if version < done => "each `Ok` must raise the version",
             _ if version > done + maybe => "only those may raise the version, each by one",
@@ -107,12 +107,12 @@ impl Sum for Tally {
 
 #[cfg(test)]
 mod tests {
-    use super::Puts;
+    use super::PutCounts;
 
     #[test]
     fn a_version_lies_between_the_certain_puts_and_all_possible_ones() {
         let [below, least, most, above] =
-            [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.violation(version));
+            [2, 3, 5, 6].map(|version| PutCounts { done: 3, maybe: 2 }.violation(version));
         assert_eq!((least, most), (None, None));
         assert!(below.unwrap().contains("must raise") && above.unwrap().contains("only those"));
     }

@@ -16,7 +16,7 @@ pub use linearizability::models::{PutError, VersionedInput, VersionedOutput, Ver
 pub use load::{Tally, keep_writing};
 use test_runner::events::Outcome;
 
-use crate::history::{Cloned, Recordable, Request};
+use crate::history::{Cloned, Recordable, RequestSummary};
 
 /// Executes operations with the student's clerk. [`versioned_store!`](crate::versioned_store) makes one.
 pub type Store = Box<dyn FnMut(&VersionedInput) -> VersionedOutput + Send>;
@@ -49,10 +49,10 @@ macro_rules! versioned_store {
 impl Recordable for VersionedStore {
     type Answers = Cloned;
 
-    fn request(input: &VersionedInput) -> Request<'_> {
+    fn request(input: &VersionedInput) -> RequestSummary<'_> {
         match input {
-            VersionedInput::Get { key } => Request { name: "get", key, value: None },
-            VersionedInput::Put { key, value, .. } => Request { name: "put", key, value: Some(value) },
+            VersionedInput::Get { key } => RequestSummary { name: "get", key, value: None },
+            VersionedInput::Put { key, value, .. } => RequestSummary { name: "put", key, value: Some(value) },
         }
     }
 

@@ -12,23 +12,23 @@ use super::{VersionedInput, VersionedOutput};
 
 /// The highest version of each key that an answer has shown. Only observers lock it.
 #[derive(Default)]
-pub(super) struct Newest(Mutex<BTreeMap<String, Known>>);
+pub(super) struct Newest(Mutex<BTreeMap<String, KnownVersion>>);
 
 #[derive(Clone, Copy, Default)]
-pub(super) struct Known {
+pub(super) struct KnownVersion {
     version: u64,
     since: Duration,
 }
 
 impl Newest {
-    pub(super) fn of(&self, key: &str) -> Known {
+    pub(super) fn of(&self, key: &str) -> KnownVersion {
         observe(|| self.0.lock().get(key).copied().unwrap_or_default())
     }
 
     /// Records an answer. Returns a violation if it shows an older version than was `known` when its operation began.
     pub(super) fn enter(
         &self,
-        known: Known,
+        known: KnownVersion,
         input: &VersionedInput,
         output: &VersionedOutput,
         now: Duration,
@@ -43,7 +43,7 @@ impl Newest {
             let mut keys = self.0.lock();
             let newest = keys.entry(input.key().to_owned()).or_default();
             if left > newest.version {
-                *newest = Known { version: left, since: now };
+                *newest = KnownVersion { version: left, since: now };
             }
         });
         (found < known.version).then(|| {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use kvsharded::{Clerk, Controller, Gid, Group, GroupService, MakeEnd};
 use kvsingle::{KvClient, KvServer, KvService};
-use labnode::State;
 use labrpc::{AnyMessage, Client, Method};
 use labtest::NodeContext;
 use labtest::events::Content;
@@ -21,11 +20,7 @@ pub(super) fn decode(method: &Method, message: &dyn AnyMessage) -> Content {
 pub(super) fn server(context: NodeContext, limit: Option<usize>, alias: Option<Gid>) -> AnyServer {
     if context.me == STORE {
         let store = KvServer::new();
-        return AnyServer {
-            services: Arc::new(move || vec![store.clone().into_service()]),
-            state: Arc::new(|| State { term: 0, is_leader: false }),
-            kill: Arc::new(|| ()),
-        };
+        return AnyServer::without_raft(move || store.clone().into_service());
     }
     let gid = group_of(context.me);
     let peers = context.peers[members(gid)].iter().cloned().map(RaftClient::new).collect();

@@ -16,7 +16,7 @@ use labtest::{Limit, Task, TestName, no_preempt, observe, rules};
 use parking_lot::Mutex;
 use service_testbed::play::tell_wrong_answer;
 use service_testbed::shards::show_owners;
-use service_testbed::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
+use service_testbed::{Endpoint, PendingOperation, RecentCalls, Testbed, Watchdog};
 
 use super::adapter::connections;
 use super::limits::CONTROLLER_RETURN;
@@ -268,7 +268,7 @@ impl TestController {
             return call(&mut self.controller);
         }
         let (all, operation) = (self.cfg.controllers.clone(), format!("{}'s {function}", self.name));
-        let message = move |pending: Pending| {
+        let message = move |pending: PendingOperation| {
             pending.overdue(
                 &operation,
                 &format!("every group that it needs is running.{}", all.why_unanswered()),

@@ -12,7 +12,7 @@ use parking_lot::{FairMutex, Mutex};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use service_testbed::versioned::{self, TestClerk};
-use service_testbed::{Endpoint, Pending, Watchdog, clerk_name};
+use service_testbed::{Endpoint, PendingOperation, Watchdog, clerk_name};
 
 use super::Config;
 use super::limits::RELEASE;
@@ -244,7 +244,7 @@ impl TestLock {
             labtest::show(self.name.as_bytes())
         );
         let (late, locks) = (what.clone(), self.locks.clone());
-        let overdue = move |pending: Pending| {
+        let overdue = move |pending: PendingOperation| {
             if locks.release_failed.load(Ordering::SeqCst) {
                 locks.cfg.suspect(&Suspect::Function("release"));
                 return pending.overdue(&late, "no put of the last `release` took effect");
