@@ -26,7 +26,8 @@ pub const TOPIC: &str = "suite::config";
 pub enum Net {
     /// No message is lost.
     Reliable,
-    /// As `Reliable`, and a message takes about 1 ms for a service too. For tests that measure time or play one schedule.
+    /// As `Reliable`, and a message takes about 1 ms for a service too. For tests that measure time or play one
+    /// schedule.
     Near,
     /// Requests arrive up to 26 ms late, and a tenth of all requests and replies is lost.
     Unreliable,

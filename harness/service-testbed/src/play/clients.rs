@@ -145,7 +145,10 @@ impl<'a> PlayedClients<'a> {
 
     /// Whether a put to this key may take effect at any moment.
     fn may_be_written(&self, key: &str) -> bool {
-        let writes = |busy: &RunningOperation| matches!(&busy.begun.operation, Operation::Put { key: its, .. } if its == key);
+        let writes = |busy: &RunningOperation| match &busy.begun.operation {
+            Operation::Put { key: written, .. } => written == key,
+            _ => false,
+        };
         self.busy.values().any(writes) || self.abandoned.iter().any(|other| other == key)
     }
 
