@@ -2,7 +2,7 @@
 //! answer of `members` is under test.
 
 use labnode::membership::MemberChange;
-use labtest::events::{Content, Event, Seen};
+use labtest::events::{Content, Event, EventView};
 
 use super::{Config, ELECTIONS, HEARTBEATS};
 
@@ -12,7 +12,7 @@ impl Config {
     #[must_use]
     pub(crate) fn wait_acknowledged(&self, leader: usize, follower: usize, index: u64) -> bool {
         let is_proof = |event: &Event| {
-            let Seen { sent: Some((from, to, _)), answer: Some(answer), .. } = event.seen() else {
+            let EventView { sent: Some((from, to, _)), answer: Some(answer), .. } = event.seen() else {
                 return false;
             };
             let (Content::AppendEntries(request), Content::AppendEntriesReply(reply)) =
