@@ -37,7 +37,7 @@ pub use child_messages::{Ended, Finished, Task};
 pub use children::Children;
 pub use env_vars::EnvVars;
 pub use host::{Host, at_exit, known_loops, standard_input};
-pub use setup::{Body, RunInfo, Setup, fail_test};
+pub use setup::{After, Body, RunInfo, Setup, fail_test};
 pub use verdict::{NOT_JUDGED, Obstacle, Verdict};
 
 /// Marks a child process. On Linux, its value is the id of the parent.

@@ -21,7 +21,7 @@ use crate::sim::report::{RunFailure, RunReport};
 pub type Body = Box<dyn FnOnce(RunInfo) -> String + Send>;
 
 /// Is called after a run, outside of it. It may change the result, and returns the [payload](Finished::payload).
-type After<'a> = Box<dyn FnOnce(&mut RunReport<String>) -> Vec<u8> + 'a>;
+pub type After<'a, Payload = Vec<u8>> = Box<dyn FnOnce(&mut RunReport<String>) -> Payload + 'a>;
 
 /// Information for the body about its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -28,7 +28,7 @@ pub struct Test {
     name: String,
     runs: u32,
     options: Options,
-    after: Box<dyn FnOnce(&mut RunReport<String>)>,
+    after: super::After<'static, ()>,
 }
 
 impl Test {

@@ -39,7 +39,7 @@ impl Script {
         let mut script = Script { scenario, lines: Vec::new(), is_counterexample, goal: None };
         let mut lines = (1..).zip(text.lines()).peekable();
         while let Some((number, line)) = lines.next() {
-            script.read(number, line.trim_start()).map_err(|why| format!("{file}:{number}: {why}"))?;
+            script.read(number, line).map_err(|why| format!("{file}:{number}: {why}"))?;
             if let Some((_, task)) = script.goal.as_mut().filter(|(line, _)| *line == number) {
                 let indented =
                     std::iter::from_fn(|| lines.next_if(|(_, line)| line.starts_with([' ', '\t'])));
@@ -50,7 +50,7 @@ impl Script {
     }
 
     fn read(&mut self, number: usize, line: &str) -> Result<(), String> {
-        let Some(words) = words(line) else { return Ok(()) };
+        let Some(words) = words(line.trim_start()) else { return Ok(()) };
         let Scenario { lab, snapshots, moves, .. } = &mut self.scenario;
         match Vec::from_iter(words.iter().map(String::as_str))[..] {
             [word @ ("lab" | "snapshots" | "seed" | "story" | "counterexample" | "goal"), ..]
@@ -59,6 +59,10 @@ impl Script {
                 return Err(format!("expected `{word}` before the first move"));
             }
             ["lab", name] if name.eq_ignore_ascii_case(lab.name) => {}
+            // These lines choose the run, so they are read before it. That reader skips indented lines.
+            [word @ ("seed" | "story" | "counterexample"), ..] if line.starts_with(char::is_whitespace) => {
+                return Err(format!("expected `{word}` at the start of its line"));
+            }
             ["seed", _] | ["story" | "counterexample"] => {}
             ["goal", "append-twice"] if lab.store == Store::Appends => {
                 self.goal = Some((number, String::new()))
@@ -344,6 +348,7 @@ mod tests {
             ("lab 3A\nget A k and drop", "drop request, drop reply"),
             ("lab 3A\nget A k and drop reply nth 0", "a number from 1"),
             ("lab 3A\nget A k then", "expected a time"),
+            ("lab 3A\n  seed 7", "x.txt:2: expected `seed` at the start of its line"),
             ("lab 3A\nget A k\nseed 3", "x.txt:3: expected `seed` before the first move"),
             ("lab 3A\ncut leader of 100", "lab 3A has one group"),
             ("lab 3A\ndrop replies", "no calls between groups"),

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use labsim::process::{Assignment, Body, Ended, Setup, fail_test};
-use labsim::{Options, RunFailure, RunReport};
+use labsim::{Options, RunFailure};
 use suite_protocol::{Order, Outcome, Preflight, Purpose, Warning};
 use test_cluster::order::{is_draft, make_final, order, request};
 
@@ -13,7 +13,7 @@ use super::terminal::{self, NotPassed, Reports};
 use super::unchecked::Remedy;
 use super::{closing, preflight};
 
-type After = Box<dyn FnOnce(&mut RunReport<String>) -> Outcome>;
+type After = labsim::process::After<'static, Outcome>;
 
 /// Examines the code under test once, for all tests and seeds.
 type Examination = Box<dyn FnOnce() -> Preflight + Send>;
@@ -159,7 +159,7 @@ impl Test {
 }
 
 /// Completes the result of `after`, and encodes it for the test's process.
-fn outcome_of(after: After, real: bool) -> Box<dyn FnOnce(&mut RunReport<String>) -> Vec<u8>> {
+fn outcome_of(after: After, real: bool) -> labsim::process::After<'static> {
     if real {
         make_final();
     }
