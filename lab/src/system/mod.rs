@@ -39,12 +39,12 @@ pub(crate) fn end_with_children(child: &mut Child) {
 /// Replaces this process by a program, which takes over its streams, signals and exit code. If this function
 /// returns, the program has ended or could not be started.
 #[cfg(unix)]
-pub(crate) fn become_program(program: &mut Command) -> io::Result<ExitCode> {
+pub fn become_program(program: &mut Command) -> io::Result<ExitCode> {
     Err(std::os::unix::process::CommandExt::exec(program))
 }
 
 #[cfg(not(unix))]
-pub(crate) fn become_program(program: &mut Command) -> io::Result<ExitCode> {
+pub fn become_program(program: &mut Command) -> io::Result<ExitCode> {
     let code = program.status()?.code().and_then(|code| u8::try_from(code).ok());
     Ok(ExitCode::from(code.unwrap_or(crate::system::exit::UNKNOWN)))
 }
