@@ -14,7 +14,7 @@ jobs:
   package:
     # A course's private copy gets our tags with each upgrade.
     if: github.event.repository.visibility == 'public' || github.event_name == 'workflow_dispatch'
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     outputs:
       release: ${{ steps.names.outputs.release }}
       image: ${{ steps.image.outputs.name }}
@@ -60,7 +60,7 @@ jobs:
       matrix:
         include:
           # A program does not run with an older C library than it was built with.
-          - { os: ubuntu-latest, container: "rust:1-bookworm" }
+          - { os: ubuntu-24.04, container: "rust:1-bookworm" }
           - { os: ubuntu-24.04-arm, container: "rust:1-bookworm" }
           - { os: macos-latest, container: "" }
           - { os: windows-latest, container: "" }
@@ -87,7 +87,7 @@ jobs:
     strategy:
       matrix:
         include:
-          - { os: ubuntu-latest, processor: amd64 }
+          - { os: ubuntu-24.04, processor: amd64 }
           - { os: ubuntu-24.04-arm, processor: arm64 }
     runs-on: ${{ matrix.os }}
     permissions:
@@ -107,7 +107,7 @@ jobs:
           TOKEN: ${{ github.token }}
   publish:
     needs: [package, command, image]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions:
       contents: write
       packages: write
@@ -124,10 +124,17 @@ jobs:
           docker buildx imagetools create --tag "$IMAGE" "$IMAGE-amd64" "$IMAGE-arm64"
         env:
           TOKEN: ${{ github.token }}
-      - name: Attach the archives to the release
+      # A published release may be immutable. So it is a draft until it has its files, and each run of a course gets
+      # a tag of its own, which `releases/latest` finds.
+      - name: Publish a release with the archives
         run: |
-          gh release view "$RELEASE" >/dev/null || gh release create "$RELEASE" --notes "The prebuilt command. The image is $IMAGE."
-          gh release upload "$RELEASE" --clobber raft-labs-*.tgz raft-labs-*.tgz.sha256
+          tag=$RELEASE
+          [ "${PUBLISH_TO,,}" = "${GITHUB_REPOSITORY,,}" ] || tag=$RELEASE-$GITHUB_RUN_NUMBER
+          is_draft=$(gh release view "$tag" --json isDraft --jq .isDraft) ||
+            { gh release create "$tag" --draft --notes "The prebuilt command. The image is $IMAGE."; is_draft=true; }
+          [ "$is_draft" = true ] || { echo "::notice::$tag is published already, and keeps its files"; exit; }
+          gh release upload "$tag" --clobber raft-labs-*.tgz raft-labs-*.tgz.sha256
+          gh release edit "$tag" --draft=false --latest
         env:
           GH_REPO: ${{ env.PUBLISH_TO }}
           GH_TOKEN: ${{ secrets.PUBLISH_TOKEN || github.token }}
