@@ -20,7 +20,8 @@ outside() { echo "$arguments" | sed -n "s|^type=bind,\"source=\(.*\)\",target=$1
 case "$1 $2" in
     "info ${UNKNOWN_OPTION:-none}") exit 125 ;;
     info*) [ "$STOPPED" != "${0##*/}" ] && echo "${INFO:-linux}" ;;
-    'image inspect') [ -n "$HAS_GDB" ] || { [ "$3" = "$PREBUILT" ] && echo '"raft-labs.has-gdb": "true"'; } ;;
+    'image ls') echo "$HAS_GDB" ;;
+    'image inspect') [ "$3" = "$PREBUILT" ] && echo '"raft-labs.has-gdb": "true"' ;;
     'volume inspect') [ -n "$VOLUME" ] && echo "$VOLUME" ;;
     'volume ls') printf '%s\n' raft-labs-0123456789abcdef raft-labs-crates raft-labs-notes ;;
     build*) echo "$*"; for last; do :; done; cat "$last/Dockerfile"; [ -z "$OFFLINE" ] ;;

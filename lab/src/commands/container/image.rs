@@ -60,7 +60,8 @@ pub(super) fn prepare(engine: Engine, root: &Path, rust: &str, gdb: Gdb) -> io::
     let chosen = chosen_image(root, rust)?;
     let may_have_gdb = chosen.is_some();
     let (plain, with_gdb) = names(chosen, rust);
-    if engine.ask(&["image", "inspect", &with_gdb]).is_ok() {
+    // `image inspect` would not do: while Docker Desktop sleeps, it denies images that exist.
+    if !engine.ask(&["image", "ls", "--quiet", &with_gdb])?.trim().is_empty() {
         return Ok(with_gdb);
     }
     if gdb == Gdb::Unused || may_have_gdb && has_gdb(engine, &plain)? {
