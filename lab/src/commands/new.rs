@@ -5,9 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf, absolute};
 use std::process::ExitCode;
 
-use crate::course::embedded;
 use crate::course::syllabus::Syllabus;
+use crate::course::{compiler, embedded};
 use crate::engine::workspace::tree_around;
+use crate::starter::allow_list::TOOLCHAIN;
 use crate::system::files::resolved;
 use crate::system::git;
 use crate::version;
@@ -48,6 +49,13 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         .map_err(failed)?;
     let tree = draft.path().join("tree");
     embedded::write(&files, &tree).map_err(failed)?;
+    // The simulation depends on the code that the compiler generates, so a newer one might miss races. The file is not
+    // one of the course's: an update keeps it, and with it the runs of the student's seeds.
+    if !files.contains_key(TOOLCHAIN) && compiler::note_if_newer(&compiler::installed(there)).is_some() {
+        let reason = "The newest compiler with which these labs were tested.";
+        fs::write(tree.join(TOOLCHAIN), compiler::toolchain_file(compiler::TESTED, reason))
+            .map_err(failed)?;
+    }
     let version = version::phrase(files.get(version::FILE));
     let commit = match &others {
         Some(repository) => {

@@ -1,7 +1,9 @@
 //! The version of Rust that a course uses. A seed gives the same run only with the same compiler, and the simulation
 //! depends on the code that it generates. So a class should get a new one only when its staff decide so.
 
+use std::env;
 use std::path::Path;
+use std::process::Command;
 
 use crate::starter::Files;
 use crate::starter::allow_list::{HANDOUT, TOOLCHAIN};
@@ -15,6 +17,13 @@ pub(super) const DEV_CONTAINER: &str = ".devcontainer/devcontainer.json";
 fn numbers(version: &str) -> Vec<u32> {
     let number = |part: &str| part.parse::<u32>().ok().filter(|number| number.to_string() == part);
     version.split('.').map(number).collect::<Option<_>>().unwrap_or_default()
+}
+
+/// The output of `rustc --version` in this directory. Empty if the compiler cannot be run.
+pub(crate) fn installed(directory: &Path) -> String {
+    let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+    let output = rustc.arg("--version").current_dir(directory).output();
+    output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
 }
 
 /// A note if the compiler is newer than any that this release was tested with. `compiler` is the output of
@@ -41,13 +50,18 @@ pub(crate) fn check(version: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Makes rustup and the dev container use this version in everything that is made from the clone's `files`.
-pub(crate) fn pin(files: &mut Files, version: &str) {
-    let text = format!(
-        "# Your course's compiler, which the grader uses too.\n[toolchain]\nchannel = \"{version}\"\n\
+/// The text of a [`TOOLCHAIN`] file that names this version, below a comment with the reason.
+pub(crate) fn toolchain_file(version: &str, reason: &str) -> String {
+    format!(
+        "# {reason}\n[toolchain]\nchannel = \"{version}\"\n\
          # An editor's own rust-analyzer supports only recent compilers.\n\
          components = [\"rust-analyzer\", \"rust-src\"]\n"
-    );
+    )
+}
+
+/// Makes rustup and the dev container use this version in everything that is made from the clone's `files`.
+pub(crate) fn pin(files: &mut Files, version: &str) {
+    let text = toolchain_file(version, "Your course's compiler, which the grader uses too.");
     files.insert(format!("{HANDOUT}{TOOLCHAIN}"), text.into_bytes().into());
     if let Some(settings) = files.get_mut(DEV_CONTAINER) {
         let text = String::from_utf8_lossy(settings)

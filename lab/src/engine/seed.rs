@@ -2,11 +2,12 @@
 //! grader's results, the compiler and the processor replace the build.
 
 use std::path::Path;
-use std::process::Command;
 use std::str::FromStr;
 use std::{env, fmt};
 
 use suite_protocol::Platform;
+
+use crate::course::compiler;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Seed {
@@ -20,10 +21,7 @@ impl Seed {
     pub(crate) fn check_platform(&mut self, root: &Path) -> Option<String> {
         let theirs = Platform::parse(self.build.as_ref()?)?;
         self.build = None;
-        let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        let version =
-            rustc.arg("--version").current_dir(root).output().map(|it| it.stdout).unwrap_or_default();
-        theirs.difference(self.number, &Platform::of(&String::from_utf8_lossy(&version), env::consts::ARCH))
+        theirs.difference(self.number, &Platform::of(&compiler::installed(root), env::consts::ARCH))
     }
 }
 

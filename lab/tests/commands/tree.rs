@@ -39,6 +39,34 @@ fn a_new_tree_is_a_repository_with_one_commit() {
     assert_eq!(left.len(), 2, "no draft is left: {left:?}");
 }
 
+#[cfg(unix)]
+#[test]
+fn a_new_tree_names_the_tested_compiler_only_beside_a_newer_one() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let place = tempfile::tempdir().unwrap();
+    let rustc = place.path().join("rustc");
+    put(place.path(), "rustc", "#!/bin/sh\necho rustc $VERSION\n");
+    fs::set_permissions(&rustc, fs::Permissions::from_mode(0o755)).unwrap();
+    let toolchain_beside = |version: &str| {
+        let variables = [("RUSTC", rustc.to_str().unwrap()), ("VERSION", version)];
+        let (said, done) = lab(place.path(), &["new", version], &variables);
+        assert!(done, "{said}");
+        fs::read_to_string(place.path().join(version).join("rust-toolchain.toml")).ok()
+    };
+    assert_eq!(toolchain_beside("1.85.0"), None);
+    assert_says(&toolchain_beside("1.999.0").unwrap(), &["[toolchain]\nchannel = \"1."]);
+}
+
+#[test]
+fn the_short_name_passes_on_its_arguments_and_the_exit_code() {
+    let place = tempfile::tempdir().unwrap();
+    let new =
+        || Command::new(env!("CARGO_BIN_EXE_lab")).args(["new", "my raft"]).current_dir(&place).output();
+    assert_eq!([new(), new()].map(|output| output.unwrap().status.code()), [Some(0), Some(2)]);
+    assert!(place.path().join("my raft/raft").is_dir());
+}
+
 #[test]
 fn an_empty_directory_is_filled_and_others_are_left_alone() {
     let place = tempfile::tempdir().unwrap();
