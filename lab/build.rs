@@ -58,14 +58,18 @@ fn declarations(root: &Path, labs: &[&str]) -> Result<String, Box<dyn Error>> {
     Ok(format!("&[\n{rows}]\n"))
 }
 
-/// The absolute path of the solution `plain`, and the names of its files. A package has none of them, and a course's
-/// command must not name them.
+/// The absolute path of the correct solutions, and the names of the files of `plain` and `plain-2e` in it. A package
+/// has none of them, and a course's command must not name them.
 fn plain(root: &Path) -> Result<String, Box<dyn Error>> {
-    const PLAIN: &str = "staff/solutions/plain";
-    let is_named = root.join(PLAIN).is_dir() && !sources::has_staff_file(root);
-    let mut names = if is_named { sources::below(&root.join(PLAIN), "")? } else { Vec::new() };
+    let (mut directory, mut names) = (PathBuf::new(), Vec::new());
+    for variant in ["plain", "plain-2e"] {
+        let path = root.join("staff/solutions").join(variant);
+        if path.is_dir() && !sources::has_staff_file(root) {
+            directory = root.join("staff/solutions");
+            names.extend(sources::below(&path, "")?.iter().map(|name| format!("{variant}/{name}")));
+        }
+    }
     names.sort();
-    let directory = if is_named { root.join(PLAIN) } else { PathBuf::new() };
     Ok(format!("({directory:?}, &{names:?})\n"))
 }
 

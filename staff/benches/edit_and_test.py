@@ -28,8 +28,8 @@ EDITS = {
     "a field of the state": {"    waiting: bool,": "{}\n_acknowledged: Vec<u64>,"},
     "a closure": {"matches.sort_unstable_by": "matches.retain(|&index| index < u64::MAX);\n{}"},
     "a function": {
-        "self.log.members().len() / 2": "self.size() / 2",
-        "pub(super) fn majority(": "fn size(&self) -> usize {\nself.log.members().len()\n}\n\n{}",
+        "self.followers.len() / 2": "self.size() / 2",
+        "fn majority(": "fn size(&self) -> usize {\nself.followers.len()\n}\n\n{}",
     },
     "a field of a message": {
         "pub struct RequestVoteReply {": "{}\npub voter: usize,",

@@ -9,12 +9,9 @@ use super::labs::Lab;
 use crate::starter::Release;
 use crate::starter::allow_list::is_in;
 
-/// The absolute path of the solution, and its files. There are none in a command that was built from a package, or
-/// from a clone with a `course.toml`.
+/// The absolute path of the solutions, and the files of `plain` and `plain-2e`. There are none in a command that was
+/// built from a package, or from a clone with a `course.toml`.
 static PLAIN: (&str, &[&str]) = include!(concat!(env!("OUT_DIR"), "/plain.rs"));
-
-/// The file that solves the optional lab.
-const OF_OPTIONAL_LAB: &str = "raft/src/raft/members.rs";
 
 /// The files that solve a lab. The labs of one crate share their files, so there are none until all of those labs are
 /// finished. There are none either if staff own the tree at `root`, or if the repository is gone.
@@ -25,10 +22,10 @@ pub(crate) fn files(root: &Path, lab: Lab, is_finished: impl Fn(Lab) -> bool) ->
     if !solved.all(is_finished) || root.join(Release::FILE).exists() {
         return Vec::new();
     }
-    let is_of_lab = |name: &&&str| {
-        is_in(name, package.sources())
-            && **name != package.library()
-            && (lab.is_optional() || **name != OF_OPTIONAL_LAB)
+    let is_of_lab = |name: &&&str| match name.strip_prefix("plain/") {
+        Some(name) => is_in(name, package.sources()) && name != package.library(),
+        // The patch that adds the optional lab, and its new file.
+        None => lab.is_optional(),
     };
     let paths = names.iter().filter(is_of_lab).map(|name| Path::new(directory).join(name));
     paths.filter(|path| path.is_file()).collect()
@@ -55,9 +52,10 @@ mod tests {
             ("2A", "2A", "raft/src/raft.rs", false),
             ("2A", "2C", "raft/src/raft.rs", false),
             ("2A", "2D", "raft/src/raft.rs", true),
-            ("2D", "2D", OF_OPTIONAL_LAB, false),
-            ("2E", "2D", OF_OPTIONAL_LAB, false),
-            ("2E", "2E", OF_OPTIONAL_LAB, true),
+            ("2D", "2D", "members.rs", false),
+            ("2E", "2D", "members.rs", false),
+            ("2E", "2E", "members.rs", true),
+            ("2E", "2E", "plain-2e/variant.txt", true),
             ("3A", "3A", "kvraft/src/clerk.rs", false),
             ("3B", "3B", "kvraft/src/server.rs", true),
         ] {

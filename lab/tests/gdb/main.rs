@@ -18,7 +18,7 @@ use std::{env, fs};
 
 const TEST: &str = "earlier_reign_2B";
 const STALLS: &str = "stalled_threads_2A";
-/// The statement of the plain solution that resets a follower, and the example's mistake.
+/// The statement of `plain-2e` that resets a follower, and the example's mistake.
 const RIGHT: &str = "*follower = Follower {
                 next_index: self.log.last_index() + 1,
                 answered: Some(Instant::now()),
@@ -79,19 +79,20 @@ fn make_tree() -> PathBuf {
     };
     let suite = suite.lines().filter(is_needed).collect::<Vec<_>>().join("\n");
     fs::write(tree.join("raft/tests/suite.rs"), format!("#![allow(unused)]\n{suite}\n")).unwrap();
-    let copy = |from: &Path, to: &Path, old: &str, new: &str| {
-        fs::write(tree.join(to), fs::read_to_string(repository().join(from)).unwrap().replace(old, new))
-            .unwrap();
-    };
-    let plain = Path::new("staff/solutions/plain/raft/src");
-    for folder in ["", "raft"] {
-        let (from, to) = (plain.join(folder), Path::new("raft/src").join(folder));
-        fs::create_dir_all(tree.join(&to)).unwrap();
-        for name in names(&repository().join(&from)).filter(|name| name != "raft") {
-            copy(&from.join(&name), &to.join(name), RIGHT, WRONG);
-        }
+    // The guide's example was recorded on `plain-2e`, which is a patch and one more file.
+    let (solutions, sources) = (repository().join("staff/solutions"), tree.join("raft/src"));
+    for name in names(&solutions.join("plain/raft/src")) {
+        fs::copy(solutions.join("plain/raft/src").join(&name), sources.join(name)).unwrap();
     }
-    assert!(fs::read_to_string(tree.join("raft/src/raft.rs")).unwrap().contains(WRONG));
+    fs::create_dir(sources.join("raft")).unwrap();
+    fs::copy(solutions.join("plain-2e/raft/src/raft/members.rs"), sources.join("raft/members.rs")).unwrap();
+    let mut git = Command::new("git");
+    // Inside a repository, git would take the paths from its top.
+    git.env("GIT_CEILING_DIRECTORIES", tree.parent().unwrap()).current_dir(&tree);
+    assert!(git.arg("apply").arg(solutions.join("plain-2e/variant.txt")).status().unwrap().success());
+    let right = fs::read_to_string(sources.join("raft.rs")).unwrap();
+    assert!(right.contains(RIGHT));
+    fs::write(sources.join("raft.rs"), right.replace(RIGHT, WRONG)).unwrap();
     tree
 }
 

@@ -174,7 +174,7 @@ impl<'a> Combination<'a> {
                 return Err(format!("both change {directory}"));
             }
             self.tree.replace(directory, &variant.tree);
-            self.designs.insert(directory, &variant.name);
+            self.designs.insert(directory, variant.based_on.as_ref().unwrap_or(&variant.name));
         }
         Ok(())
     }
@@ -198,7 +198,8 @@ impl<'a> Combination<'a> {
     fn finish(mut self, name: &str) -> io::Result<Variant> {
         tokio::add_where_used(&mut self.tree.files).map_err(io::Error::other)?;
         let labs = Lab::all().filter(|lab| self.solves(*lab)).collect();
-        Ok(variants::new(name, self.names.join("+"), labs, self.tree))
+        let based_on = self.variants.iter().find_map(|variant| variant.based_on.clone());
+        Ok(Variant { based_on, ..variants::new(name, self.names.join("+"), labs, self.tree) })
     }
 }
 

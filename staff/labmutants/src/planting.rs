@@ -22,7 +22,8 @@ pub(super) struct Planted {
 /// Whether a record or a row of the kill matrix that is about `variant` also speaks of `solution`, which comes from
 /// the combiner. Those about the reference solution speak of all.
 pub(super) fn speaks_of(variant: Option<&str>, solution: &Variant) -> bool {
-    variant.is_none_or(|variant| solution.differs_in.split('+').any(|part| part == variant))
+    let mut parts = solution.differs_in.split('+').chain(solution.based_on.as_deref());
+    variant.is_none_or(|variant| parts.any(|part| part == variant))
 }
 
 impl<'a> Forms<'a> {

@@ -11,7 +11,16 @@ use crate::solution::REFERENCE;
 
 /// A solution without a file of its own.
 pub(crate) fn new(name: &str, differs_in: String, labs: Vec<Lab>, tree: Tree) -> Variant {
-    Variant { name: name.to_owned(), differs_in, labs, mutants: false, except: Vec::new(), diff: None, tree }
+    Variant {
+        name: name.to_owned(),
+        differs_in,
+        based_on: None,
+        labs,
+        mutants: false,
+        except: Vec::new(),
+        diff: None,
+        tree,
+    }
 }
 
 /// The reference solution. It also solves the optional labs that it has begun.

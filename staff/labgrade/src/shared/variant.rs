@@ -18,6 +18,8 @@ pub struct Variant {
     pub name: String,
     /// The difference from the reference solution.
     pub differs_in: String,
+    /// The variant that this one extends.
+    pub based_on: Option<String>,
     /// The labs that the variant solves.
     pub labs: Vec<Lab>,
     /// Whether to try Raft's safety mutants on this variant too.
@@ -49,6 +51,8 @@ impl Variant {
     /// - `NAME.patch`: a header, and these changes as a diff.
     /// - A directory `NAME`, with the header in `variant.txt`, and its own `raft/src` or the sources of another
     ///   lab. A diff after that header changes the starter files that it names.
+    ///
+    /// With `Based on:`, a directory only adds files to a variant beside it, and its diff changes that variant.
     pub fn read(root: &Path, path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
         let is_directory = path.is_dir();
         let text = fs::read_to_string(if is_directory { path.join("variant.txt") } else { path.to_owned() })?;
@@ -58,15 +62,23 @@ impl Variant {
         };
         let (header, diff) = header_and_diff(&text);
         let mut tree = solution.clone();
-        if is_directory {
-            let theirs = Tree::of_directory(path)?;
-            for dir in student_dirs() {
-                if theirs.files.keys().any(|name| name.starts_with(&format!("{dir}/"))) {
-                    tree.replace(dir, &theirs);
-                }
+        let theirs = if is_directory { Tree::of_directory(path)? } else { Tree::default() };
+        for dir in student_dirs() {
+            if theirs.files.keys().any(|name| name.starts_with(&format!("{dir}/"))) {
+                tree.replace(dir, &theirs);
             }
         }
         Ok(Variant::parse(root, path, header, tree).and_then(|mut variant| {
+            if let Some(name) = &variant.based_on {
+                // The rule for the name also prevents a cycle.
+                if !is_directory || !variant.name.starts_with(&format!("{name}-")) {
+                    return Err(format!(": `Based on:` needs a directory whose name begins with {name}-"));
+                }
+                let base =
+                    Variant::read(root, &path.with_file_name(name), solution).ok().and_then(Result::ok);
+                variant.tree = base.ok_or(format!(": there is no correct variant {name}"))?.tree;
+                variant.tree.files.extend(theirs.files.into_iter().filter(|(name, _)| is_student_file(name)));
+            }
             if is_directory && variant.tree == *solution {
                 return Err(": it has no sources of any lab, such as raft/src".to_owned());
             }
@@ -80,8 +92,16 @@ impl Variant {
     }
 
     fn parse(root: &Path, path: &Path, header: &str, mut tree: Tree) -> Result<Variant, String> {
-        let names =
-            ["Variant", "Why it is right", "Differs in", "Labs", "Mutants", "Except", "Starter files"];
+        let names = [
+            "Variant",
+            "Based on",
+            "Why it is right",
+            "Differs in",
+            "Labs",
+            "Mutants",
+            "Except",
+            "Starter files",
+        ];
         let name = stem(path);
         let mut header = Header::read(header, 1, &names)?;
         let (line, value) = header.fields.get("Variant").cloned().unwrap_or_default();
@@ -103,6 +123,7 @@ impl Variant {
         Ok(Variant {
             name,
             differs_in: header.take("Differs in", text_of)?,
+            based_on: header.optional("Based on", text_of)?,
             labs: header.optional("Labs", labs_of)?.unwrap_or_else(|| all_graded(&tree)),
             mutants: header.optional("Mutants", yes)?.unwrap_or(false),
             except: header.optional("Except", numbers_of)?.unwrap_or_default(),
@@ -171,6 +192,28 @@ fn variant_paths(root: &Path) -> io::Result<Vec<PathBuf>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_variant_extends_the_one_that_it_is_based_on() {
+        let root = tempfile::tempdir().unwrap();
+        let put = |name: &str, text: &str| {
+            let path = root.path().join("staff/solutions").join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        };
+        let about = "Why it is right: it is\nDiffers in: little\nLabs: 2A\n";
+        let diff = "--- a/raft/src/a.rs\n+++ b/raft/src/a.rs\n@@ -1 +1 @@\n-old\n+new\n";
+        put("a/variant.txt", &format!("Variant: a\n{about}"));
+        put("a/raft/src/a.rs", "old\n");
+        put("a-b/variant.txt", &format!("Variant: a-b\nBased on: a\n{about}{diff}"));
+        put("a-b/raft/src/b.rs", "added\n");
+        put("c/variant.txt", &format!("Variant: c\nBased on: c\n{about}"));
+        let (variants, mistakes) = Variant::read_all(root.path(), &Tree::default()).unwrap();
+        let files = &variants[1].tree.files;
+        assert!(files.keys().eq(["raft/src/a.rs", "raft/src/b.rs"]));
+        assert_eq!(files["raft/src/a.rs"].to_vec(), b"new\n");
+        assert!(mistakes.len() == 1 && mistakes[0].contains("`Based on:` needs"), "{mistakes:?}");
+    }
 
     #[test]
     fn a_variant_takes_the_starter_files_that_it_names() {

@@ -14,7 +14,7 @@ use super::results::Results;
 
 /// The variants that were written from the guides alone. They have no code that the labs do not ask for. The
 /// reference solution stands in for each lab that none of them solves.
-const PLAINEST: [&str; 3] = ["plain", "from-the-guides", "one-call"];
+const PLAINEST: [&str; 3] = ["plain-2e", "from-the-guides", "one-call"];
 
 pub(super) struct Subject {
     pub(super) solution: &'static str,
