@@ -1,11 +1,12 @@
 //! [`Secret`]: what the servers of a cluster share, and the keys that are derived from it.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, Write as _};
 use std::path::Path;
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::{Digest as _, Sha256};
+use tempfile::NamedTempFile;
 
 /// Minimum length of a secret, in characters. An attacker who reads the messages could guess a shorter one.
 const MIN_SECRET_CHARS: usize = 32;
@@ -40,15 +41,12 @@ impl Secret {
 
     /// Writes a new secret to a file that only this user can read.
     pub fn create(file: &Path) -> io::Result<()> {
-        let mut options = OpenOptions::new();
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         let (high, low): (u128, u128) = (rand::random(), rand::random());
-        let next = file.with_extension("next");
-        let mut written = options.write(true).create(true).truncate(true).open(&next)?;
-        writeln!(written, "{high:032x}{low:032x}")?;
-        written.sync_all()?;
-        fs::rename(next, file)
+        let mut draft = NamedTempFile::new_in(file.parent().unwrap_or(file))?;
+        writeln!(draft, "{high:032x}{low:032x}")?;
+        draft.as_file().sync_all()?;
+        draft.persist(file)?;
+        Ok(())
     }
 
     fn mac(&self, parts: &[&[u8]]) -> Hmac<Sha256> {

@@ -41,16 +41,11 @@ fn is_handed_in(package: Package) -> bool {
 fn student_files(below: &Path) -> Files {
     let mut files = Files::new();
     let graded = Package::all().filter(|package| is_handed_in(*package));
-    let mut waiting: Vec<_> = graded.map(|package| below.join(package.sources())).collect();
-    while let Some(at) = waiting.pop() {
-        for entry in fs::read_dir(&at).into_iter().flatten() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                waiting.push(path);
-            } else {
-                let name = path.strip_prefix(below).unwrap().to_string_lossy().into_owned();
-                files.push((name, fs::read(&path).unwrap()));
-            }
+    let directories = graded.map(|package| below.join(package.sources())).filter(|path| path.exists());
+    for path in directories.flat_map(walkdir::WalkDir::new).map(|entry| entry.unwrap().into_path()) {
+        if !path.is_dir() {
+            let name = path.strip_prefix(below).unwrap().to_string_lossy().into_owned();
+            files.push((name, fs::read(&path).unwrap()));
         }
     }
     assert!(!files.is_empty(), "{}", below.display());

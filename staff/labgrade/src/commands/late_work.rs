@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::{env, io};
 
-use chrono::{DateTime, FixedOffset, SubsecRound as _};
 use serde::Deserialize;
 
 use crate::class::deadlines::clones::Clone;
 use crate::class::deadlines::late::Deadline;
-use crate::intake::gradescope::{Metadata, Time};
+use crate::intake::gradescope::Metadata;
 use crate::intake::policy::{DeductedBy, Policy};
 use crate::report::formats::Format;
 use crate::runs::results::{GradebookTerms, Results};
+use crate::support::moment::Moment;
 
 /// The formats of the hosts that have late penalties of their own, and give a grader no time.
 const DEDUCTING_HOSTS: [Format; 2] = [Format::Prairielearn, Format::Autolab];
@@ -22,8 +22,8 @@ const REPORTS: [Format; 4] = [Format::Json, Format::Markdown, Format::Html, Form
 #[group(id = "late_work")]
 pub(super) struct Args {
     /// The time of the submission, such as 2026-12-02T09:00:00+01:00, for the policy's deadline [default: the host's]
-    #[arg(long, value_name = "TIME", value_parser = DateTime::parse_from_rfc3339)]
-    handed_in: Option<DateTime<FixedOffset>>,
+    #[arg(long, value_name = "TIME")]
+    handed_in: Option<Moment>,
     /// Who deducts points for late work [default: the policy's `deadline.deducted_by`; or else the grader, which asks
     /// on PrairieLearn and Autolab]
     #[arg(long, value_name = "WHO")]
@@ -33,9 +33,9 @@ pub(super) struct Args {
 /// The times that a host knows.
 #[derive(Clone, Copy, Default)]
 pub(super) struct HostTimes {
-    handed_in: Option<DateTime<FixedOffset>>,
+    handed_in: Option<Moment>,
     /// The student's due date on the host.
-    due: Option<DateTime<FixedOffset>>,
+    due: Option<Moment>,
 }
 
 pub(super) enum LateRule {
@@ -44,7 +44,7 @@ pub(super) enum LateRule {
     /// The points include no deduction. The report says so in these words.
     NotDeducted(&'static str),
     /// `own` is the student's deadline.
-    Deducted { own: Deadline, handed_in: DateTime<FixedOffset>, staff_note: Option<String> },
+    Deducted { own: Deadline, handed_in: Moment, staff_note: Option<String> },
 }
 
 impl HostTimes {
@@ -71,12 +71,15 @@ impl HostTimes {
     fn of_codegrade(info: &str) -> io::Result<HostTimes> {
         #[derive(Deserialize)]
         struct Info {
-            submitted_at: Option<Time>,
-            deadline: Option<Time>,
+            submitted_at: Option<Moment>,
+            deadline: Option<Moment>,
         }
         let Info { submitted_at, deadline } =
             serde_json::from_str(info).map_err(|error| io::Error::other(format!("CG_INFO: {error}")))?;
-        Ok(HostTimes { handed_in: submitted_at.map(Time::in_seconds), due: deadline.map(Time::in_seconds) })
+        Ok(HostTimes {
+            handed_in: submitted_at.map(Moment::in_seconds),
+            due: deadline.map(Moment::in_seconds),
+        })
     }
 }
 
@@ -122,7 +125,7 @@ impl LateRule {
             Some(DeductedBy::Grader) | None => {}
         }
         let times = times()?;
-        match args.handed_in.map(|time| time.trunc_subsecs(0)).or(times.handed_in) {
+        match args.handed_in.map(Moment::in_seconds).or(times.handed_in) {
             Some(handed_in) => LateRule::deducted(deadline, handed_in, times.due),
             None if formats.iter().all(|format| REPORTS.contains(format)) => Ok(LateRule::NotDeducted(
                 "These points are before any deduction for late work, because the time of the submission is not known.",
@@ -135,11 +138,7 @@ impl LateRule {
         }
     }
 
-    fn deducted(
-        deadline: Deadline,
-        handed_in: DateTime<FixedOffset>,
-        due_on_host: Option<DateTime<FixedOffset>>,
-    ) -> io::Result<LateRule> {
+    fn deducted(deadline: Deadline, handed_in: Moment, due_on_host: Option<Moment>) -> io::Result<LateRule> {
         // As in a roster, the student's own date is an extension, and never shortens the time.
         let own = deadline.extended(due_on_host);
         if deadline.moments_need_zone(&own, handed_in) {
@@ -149,7 +148,7 @@ impl LateRule {
             ));
         }
         let staff_note = (own != deadline).then(|| {
-            format!("The host's due date {} counts, and not the policy's {}", own.due(), deadline.due())
+            format!("The host's due date {} counts, and not the policy's {}", own.due, deadline.due)
         });
         Ok(LateRule::Deducted { own, handed_in, staff_note })
     }

@@ -1,11 +1,11 @@
 //! The options that several commands share: the course, the policy and the working directory.
 
 use std::env;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use fs_err as fs;
 use lab::commands::container;
 use lab::course::labs::Lab;
 use lab::course::staff_file;
@@ -16,7 +16,7 @@ use crate::intake::course;
 use crate::intake::policy::Policy;
 use crate::runs::session::Session;
 use crate::sandbox::isolation::{self, Strength};
-use crate::support::{private, text};
+use crate::support::private;
 
 /// The exit code if some tests were not judged.
 pub(super) const INCOMPLETE: u8 = 3;
@@ -149,5 +149,5 @@ impl Rules {
 
 /// Returns an error if a file or directory does not exist. Checking this early saves minutes.
 pub(super) fn see(path: &Path) -> io::Result<()> {
-    fs::metadata(path).map(drop).map_err(|error| text::naming(path, error))
+    fs::metadata(path).map(drop)
 }

@@ -107,10 +107,10 @@ pub(crate) fn run(args: &PolicyArgs) -> io::Result<ExitCode> {
         }
         PolicyCommand::Time { policy: file, for_gradescope, host, directories } => {
             let policy = directories.read_policy(file)?;
-            let deadline = Deadline::of(&policy).map_err(|error| text::naming(file, error))?;
+            let deadline = Deadline::of(&policy).map_err(|error| text::error_in(file, error))?;
             let has_cost = deadline.is_some_and(|deadline| deadline.has_cost());
             if *for_gradescope && has_cost && deducted_on_gradescope(&policy).is_none() {
-                return Err(text::naming(file, io::Error::other(WHO_DEDUCTS)));
+                return Err(text::error_in(file, WHO_DEDUCTS));
             }
             host.report(file, &policy)?;
             if policy.seeds.derived > 0 && policy.gradescope.unwrap_or_default().attempts_max.is_none() {
@@ -126,7 +126,7 @@ fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
     let course = course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()));
     let policy = Policy::read_with(file, course.as_deref().map_or(Ok(None), names_of_staff)?)?;
     let hidden = policy.named_hidden_tests(course.as_deref().ok());
-    let refused = |why| text::naming(file, io::Error::other(why));
+    let refused = |why| text::error_in(file, why);
     match course {
         _ if policy.named_tests().is_empty() => {}
         Ok(course) => {
@@ -149,7 +149,7 @@ fn check(
 ) -> io::Result<ExitCode> {
     solutions.iter().try_for_each(|solution| see(solution))?;
     let policy = directories.read_policy(file)?;
-    Deadline::of(&policy).map_err(|error| text::naming(file, error))?;
+    Deadline::of(&policy).map_err(|error| text::error_in(file, error))?;
     let (graded, mut checked) = (policy.labs.clone(), Checked::read(file)?);
     checked.keep(&graded);
     let mut session = directories.open(policy)?;

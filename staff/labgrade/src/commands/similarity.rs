@@ -4,9 +4,11 @@
 //! are joined into one. Both leave out what they find in the starter files.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::{fs, io};
+
+use fs_err as fs;
 
 use super::options::{INCOMPLETE, find_course, read_policy};
 use crate::class::roster::submissions::submissions;
@@ -14,7 +16,7 @@ use crate::class::roster::table::Table;
 use crate::intake::course::Course;
 use crate::intake::submission::{self, Unread, packages};
 use crate::support::private;
-use crate::support::text::{first_line, naming, printable};
+use crate::support::text::{error_in, first_line, printable};
 use crate::support::tree::Tree;
 
 /// Lays out a class for JPlag and Dolos, which find copied code
@@ -64,10 +66,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         return Err(io::Error::other("--out must not be the current directory"));
     }
     if fs::read_dir(&args.out)?.next().is_some() {
-        return Err(naming(
-            &args.out,
-            io::Error::other("it is not empty: choose another directory for --out"),
-        ));
+        return Err(error_in(&args.out, "it is not empty: choose another directory for --out"));
     }
     let (mut trees, mut is_complete) = (BTreeMap::new(), true);
     for (name, from) in &class {
@@ -160,7 +159,7 @@ fn write(tree: &Tree, out: &Path) -> io::Result<()> {
     for (name, text) in &tree.files {
         private::write(&draft.path().join(name), text)?;
     }
-    fs::rename(draft.path(), &out).map_err(|error| naming(&out, error))?;
+    fs::rename(draft.path(), &out)?;
     let _ = draft.keep();
     Ok(())
 }

@@ -206,7 +206,7 @@ pub(crate) fn without_git(root: &Path) -> io::Result<Tree> {
     for entry in fs::read_dir(root)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if entry.file_type()?.is_file() {
+        if entry.path().is_file() {
             tree.files.insert(name, fs::read(entry.path())?.into());
         } else if !matches!(name.as_str(), "target" | ".git" | "vendor" | "lab-output") {
             let below = Tree::of_directory(&entry.path())?.files.into_iter();

@@ -2,18 +2,19 @@
 //!
 //! <https://gradescope-autograders.readthedocs.io/en/latest/submission_metadata/>
 
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
-use chrono::{DateTime, FixedOffset, SubsecRound as _};
+use fs_err as fs;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::support::text::naming;
+use crate::support::moment::Moment;
+use crate::support::text::error_in;
 
 #[derive(Deserialize)]
 pub(crate) struct Metadata {
-    created_at: Time,
+    created_at: Moment,
     /// Only [`Metadata::due`] reads this and `users`, so that a fault in them does not lose the earlier score.
     #[serde(default)]
     assignment: Value,
@@ -25,7 +26,7 @@ pub(crate) struct Metadata {
 
 #[derive(Deserialize)]
 pub(crate) struct EarlierSubmission {
-    pub(crate) submission_time: Time,
+    pub(crate) submission_time: Moment,
     /// A number in the documentation, and a string in practice.
     #[serde(default)]
     score: Value,
@@ -37,25 +38,6 @@ pub(crate) struct EarlierSubmission {
     pub(crate) results: Value,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(try_from = "String")]
-pub(crate) struct Time(DateTime<FixedOffset>);
-
-impl TryFrom<String> for Time {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Time, String> {
-        text.parse().map(Time).map_err(|error| format!("{text:?} is not a time: {error}"))
-    }
-}
-
-impl Time {
-    /// Reports show whole seconds, and deadlines count them.
-    pub(crate) fn in_seconds(self) -> DateTime<FixedOffset> {
-        self.0.trunc_subsecs(0)
-    }
-}
-
 impl EarlierSubmission {
     pub(crate) fn score(&self) -> Option<f64> {
         self.score.as_f64().or_else(|| self.score.as_str()?.parse().ok())
@@ -65,22 +47,23 @@ impl EarlierSubmission {
 impl Metadata {
     /// Each error names the file.
     pub(crate) fn read(path: &Path) -> io::Result<Metadata> {
-        let text = fs::read(path).map_err(|error| naming(path, error))?;
-        serde_json::from_slice(&text).map_err(|error| naming(path, error.into()))
+        let text = fs::read(path)?;
+        serde_json::from_slice(&text).map_err(|error| error_in(path, error))
     }
 
-    pub(crate) fn handed_in(&self) -> DateTime<FixedOffset> {
+    pub(crate) fn handed_in(&self) -> Moment {
         self.created_at.in_seconds()
     }
 
     /// The latest due date of the assignment and of the students who have handed in. Returns an error if one is
     /// not a time.
-    pub(crate) fn due(&self) -> io::Result<Option<DateTime<FixedOffset>>> {
+    pub(crate) fn due(&self) -> io::Result<Option<Moment>> {
         let own = self.users.as_array().into_iter().flatten().map(|user| &user["assignment"]);
-        let dues = own.chain([&self.assignment]).map(|dates| Option::<Time>::deserialize(&dates["due_date"]));
+        let dues =
+            own.chain([&self.assignment]).map(|dates| Option::<Moment>::deserialize(&dates["due_date"]));
         let dues: Result<Vec<_>, _> = dues.collect();
         let dues = dues.map_err(|error| io::Error::other(format!("Gradescope's due_date: {error}")))?;
-        Ok(dues.into_iter().flatten().max().map(Time::in_seconds))
+        Ok(dues.into_iter().flatten().max().map(Moment::in_seconds))
     }
 
     /// The submissions before this one, oldest first. The order of the list is not documented, and neither is whether

@@ -24,6 +24,7 @@ use nix::sys::resource::Resource;
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 use sevenz_rust2::{ArchiveReader, Password};
+use walkdir::WalkDir;
 use zip::ZipArchive;
 
 use crate::support::process::{set_limit, this_program};
@@ -254,22 +255,19 @@ impl Unpacked {
     }
 
     fn directory(&mut self, root: &Path) -> Result<(), Refusal> {
-        let mut waiting = vec![PathBuf::new()];
-        while let Some(at) = waiting.pop() {
-            let unreadable = |error: io::Error| Refusal::Unreadable(format!("{}: {error}", at.display()));
-            for entry in fs::read_dir(root.join(&at)).map_err(unreadable)? {
-                let entry = entry.map_err(unreadable)?;
-                let metadata = entry.metadata().map_err(unreadable)?;
-                let path = at.join(entry.file_name());
-                let Some(name) = place_of(&path.to_string_lossy())? else { continue };
-                if metadata.is_dir() {
-                    waiting.push(path);
-                } else if metadata.is_file() {
-                    let mut file = File::open(entry.path()).map_err(unreadable)?;
+        let mut entries = WalkDir::new(root).min_depth(1).into_iter();
+        while let Some(entry) = entries.next() {
+            let entry = entry.map_err(|error| Refusal::Unreadable(error.to_string()))?;
+            let path = entry.path().strip_prefix(root).expect("the walk stays below its root");
+            match (place_of(&path.to_string_lossy())?, entry.file_type()) {
+                (None, kind) if kind.is_dir() => entries.skip_current_dir(),
+                (Some(name), kind) if kind.is_file() => {
+                    let mut file = fs_err::File::open(entry.path())
+                        .map_err(|error| Refusal::Unreadable(error.to_string()))?;
                     self.file(name, 0, &mut file)?;
-                } else {
-                    self.add(name, 0, Content::NotAFile)?;
                 }
+                (Some(name), kind) if !kind.is_dir() => self.add(name, 0, Content::NotAFile)?,
+                _ => {}
             }
         }
         Ok(())

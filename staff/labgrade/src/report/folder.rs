@@ -1,16 +1,17 @@
 //! Writes the files of a grade or a class into a folder that the staff may write into too.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
 use clap::ValueEnum as _;
+use fs_err as fs;
 use lab::system::files::digest;
 
 use super::formats::{self, Format};
 use crate::runs::results::{Results, State};
 use crate::support::private;
-use crate::support::text::{naming, printable};
+use crate::support::text::printable;
 
 /// The file with a digest of each file as the grader wrote it. Earlier releases left none.
 const WRITTEN: &str = ".written.json";
@@ -182,7 +183,7 @@ impl Folder<'_> {
         match self.rename_as_stale(name) {
             Ok(free) => self.tell(name, &format!("is out of date, and was renamed to {free}")),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(naming(self.path, error)),
+            Err(error) => return Err(error),
         }
         Ok(())
     }
@@ -196,7 +197,7 @@ impl Folder<'_> {
     }
 
     fn set_aside(&self, name: &str) -> io::Result<()> {
-        let free = self.rename_as_stale(name).map_err(|error| naming(self.path, error))?;
+        let free = self.rename_as_stale(name)?;
         let mut note = format!("was stale, but may contain your edits: it is kept as {free}");
         let has_digest = self.written.get(name).is_some_and(|digest| !digest.is_empty());
         if !has_digest && !name.ends_with(".csv") {

@@ -6,19 +6,18 @@
 //! another machine than the one that grades. That takes some hundredths of a second for each suite.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use fs_err as fs;
 use lab::course::labs::Package;
 use lab::engine::self_test::{SelfTest, instructions, remedy};
 use suite_protocol::SELF_TEST;
 
 use super::launch;
 use crate::sandbox::isolation::{self, Strength};
-use crate::support::text::naming;
 
 /// The name under which the builder keeps a suite with the starter files and without hidden tests.
 pub(crate) const PREPARED: &str = "prepared";
@@ -95,7 +94,7 @@ pub(crate) fn prepared_suite(work: &Path, package: Package) -> PathBuf {
 
 /// Runs the self-test in the same kind of sandbox as a submission's tests.
 fn run_suite(suite: &Path, strength: Strength) -> io::Result<SelfTest> {
-    let file = fs::metadata(suite).map_err(|error| naming(suite, error))?;
+    let file = fs::metadata(suite)?;
     // If root has built the suite, only its group may run it.
     let user = if file.uid() == 0 && file.gid() != 0 { file.gid() } else { isolation::unused_user() };
     let sandbox = || launch::sandbox_for(suite, user, strength);

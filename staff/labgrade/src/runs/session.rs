@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use lab::course::labs::{Lab, Package};
@@ -15,8 +14,6 @@ use lab::engine::workspace::short_name;
 use lab::grading::forbidden_code::ForbiddenCode;
 use lab::starter::tokio;
 use lab::system::files::digest;
-use rustix::fs::{FlockOperation, flock};
-use rustix::io::Errno;
 use suite_protocol::limits::WRITTEN_MAX;
 use suite_protocol::play;
 
@@ -40,6 +37,7 @@ use crate::intake::unpack::SubmissionSource;
 use crate::sandbox::baseline::Baseline;
 use crate::sandbox::isolation::{self, Sandbox, Strength};
 use crate::sandbox::sandboxed_build::{self, BuildFailure, Builder, BuiltSuite};
+use crate::support::lock::lock_soon;
 use crate::support::private;
 use crate::support::progress::ProgressLine;
 use crate::support::tree::{Scratch, Tree, fingerprint};
@@ -134,7 +132,7 @@ impl Session {
         };
         fs::create_dir_all(work).and_then(|()| private::hide_from_git(work)).map_err(with_remedy)?;
         let lock = File::create(work.join("lock")).map_err(with_remedy)?;
-        lock_soon(&lock, FlockOperation::NonBlockingLockExclusive).map_err(|_| {
+        lock_soon(&lock, File::try_lock).map_err(|_| {
             io::Error::other(format!(
                 "another grader works in {}: wait for it, or give this one a directory of its own by --work",
                 work.display()
@@ -686,18 +684,4 @@ fn digest_of(taken: &Result<Accepted, Unread>) -> String {
 
 fn tree_parts(tree: &Tree) -> impl Iterator<Item = &[u8]> {
     tree.files.iter().flat_map(|(name, contents)| [name.as_bytes(), &contents[..]])
-}
-
-/// Locks a file. Tries for some seconds, because a process that a killed grader has just started can hold the
-/// lock a moment longer.
-pub(crate) fn lock_soon(file: &File, how: FlockOperation) -> Result<(), Errno> {
-    let begun = Instant::now();
-    loop {
-        match flock(file, how) {
-            Err(Errno::WOULDBLOCK) if begun.elapsed() < Duration::from_secs(3) => {
-                thread::sleep(Duration::from_millis(50));
-            }
-            locked => return locked,
-        }
-    }
 }

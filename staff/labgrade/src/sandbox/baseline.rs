@@ -1,15 +1,16 @@
 //! [`Baseline`]: the build directory as the starter files left it. Each submission's build begins from there,
 //! so nothing that one submission built reaches another.
 
+use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{fs, io};
 
+use fs_err as fs;
 use lab::course::labs::Package;
+use walkdir::WalkDir;
 
 use super::files_read;
-use crate::support::text::naming;
 
 pub(crate) struct Baseline {
     /// The build directory of the suites' profile.
@@ -35,7 +36,7 @@ impl Baseline {
         // It is private, because it has the code of hidden tests.
         let partial = self.saved.with_extension("partial");
         remove(&partial)?;
-        fs::DirBuilder::new().mode(0o700).create(&partial)?;
+        std::fs::DirBuilder::new().mode(0o700).create(&partial)?;
         if let Err(error) = copy_into(&incremental, &partial) {
             eprintln!("warning: builds are slower until the course changes or its build is deleted: {error}");
             remove(&partial.join("incremental"))?;
@@ -72,22 +73,18 @@ impl Baseline {
 
 /// All files in a build directory, whatever its layout is.
 pub(super) fn built_files(built: &Path) -> io::Result<Vec<PathBuf>> {
-    let (mut directories, mut files) = (Vec::from_iter(built.is_dir().then(|| built.to_owned())), Vec::new());
-    while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(directory)? {
-            let entry = entry?;
-            if entry.file_type()?.is_dir() { &mut directories } else { &mut files }.push(entry.path());
+    let mut files = Vec::new();
+    for entry in built.is_dir().then(|| WalkDir::new(built).min_depth(1)).into_iter().flatten() {
+        let entry = entry?;
+        if !entry.file_type().is_dir() {
+            files.push(entry.into_path());
         }
     }
     Ok(files)
 }
 
 fn remove(directory: &Path) -> io::Result<()> {
-    if directory.exists() {
-        fs::remove_dir_all(directory).map_err(|error| naming(directory, error))
-    } else {
-        Ok(())
-    }
+    if directory.exists() { fs::remove_dir_all(directory) } else { Ok(()) }
 }
 
 /// Copies a directory, if it exists, with its owners: the compiler may run as another user than the grader.
@@ -96,7 +93,7 @@ fn copy_into(from: &Path, parent: &Path) -> io::Result<()> {
         return Ok(());
     }
     let copied = Command::new("cp").arg("-a").args([from, parent]).output();
-    let copied = copied.map_err(|error| naming(Path::new("cp"), error))?;
+    let copied = copied.map_err(|error| io::Error::other(format!("cp: {error}")))?;
     let why = || {
         io::Error::other(format!("cp: {}. {}", copied.status, String::from_utf8_lossy(&copied.stderr).trim()))
     };

@@ -1,7 +1,6 @@
 //! The sources of a workspace, in memory: read, patched, and written to a scratch copy.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,7 +8,9 @@ use std::sync::Arc;
 
 use diffy::DiffOptions;
 use diffy::patch_set::{FileOperation, ParseOptions, PatchSet};
+use fs_err as fs;
 pub use lab::system::files::fingerprint;
+use walkdir::WalkDir;
 
 /// Files by their paths relative to the root, with `/` as the separator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,7 +56,7 @@ impl Tree {
                 Ok(contents) => drop(tree.files.insert(name.to_owned(), contents.into())),
                 // Git still lists files that were deleted without telling it.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(io::Error::new(error.kind(), format!("{name}: {error}"))),
+                Err(error) => return Err(error),
             }
         }
         Ok(tree)
@@ -64,17 +65,11 @@ impl Tree {
     /// Reads all files under `directory`, whether git tracks them or not.
     pub fn of_directory(directory: &Path) -> io::Result<Tree> {
         let mut tree = Tree::default();
-        let mut waiting = vec![PathBuf::new()];
-        while let Some(at) = waiting.pop() {
-            for entry in fs::read_dir(directory.join(&at))? {
-                let entry = entry?;
-                let path = at.join(entry.file_name());
-                if entry.file_type()?.is_dir() {
-                    waiting.push(path);
-                } else {
-                    let name = path.to_string_lossy().into_owned();
-                    tree.files.insert(name, fs::read(entry.path())?.into());
-                }
+        for entry in WalkDir::new(directory).min_depth(1) {
+            let entry = entry?;
+            if !entry.file_type().is_dir() {
+                let name = entry.path().strip_prefix(directory).expect("the walk stays below its root");
+                tree.files.insert(name.to_string_lossy().into_owned(), fs::read(entry.path())?.into());
             }
         }
         Ok(tree)

@@ -1,5 +1,7 @@
 //! Helpers that know nothing of grades: sources in memory, texts, progress and processes.
 
+pub(crate) mod lock;
+pub(crate) mod moment;
 #[cfg(test)]
 #[path = "../../tests/packing/mod.rs"]
 pub(crate) mod packing;

@@ -3,24 +3,25 @@
 //! In a container the grader is root, and writes into a directory of the teacher or of the host. So what it creates
 //! belongs to the owner of the directory around it, who could not read it otherwise.
 
-use std::fs::{self, DirBuilder, Permissions};
+use std::fs::{DirBuilder, Permissions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _, lchown};
 use std::path::Path;
 
+use fs_err as fs;
 use lab::system::files::write_with_mode;
 
-use super::text::naming;
+use super::text::error_in;
 
 /// Creates the directory for a command's results, unless it has files already. Git ignores it.
 pub(crate) fn create_results(out: &Path) -> io::Result<()> {
-    create_directory(out).map_err(|error| naming(out, error))?;
+    create_directory(out)?;
     hide_from_git(out)
 }
 
 /// Makes git ignore a directory, if it is empty. Any files that it has already are the user's.
 pub(crate) fn hide_from_git(directory: &Path) -> io::Result<()> {
-    if fs::read_dir(directory).map_err(|error| naming(directory, error))?.next().is_none() {
+    if fs::read_dir(directory)?.next().is_none() {
         write(&directory.join(".gitignore"), "*\n")?;
     }
     Ok(())
@@ -28,7 +29,7 @@ pub(crate) fn hide_from_git(directory: &Path) -> io::Result<()> {
 
 /// Replaces a file as a whole, and creates its directory if necessary. Only the owner may read either.
 pub(crate) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
-    create_directory(parent(path)).map_err(|error| naming(path, error))?;
+    create_directory(parent(path))?;
     write_with_mode(path, contents.as_ref(), 0o600)?;
     give_to_owner_of_parent(path);
     Ok(())
@@ -46,7 +47,11 @@ pub(crate) fn create_directory(directory: &Path) -> io::Result<()> {
     if !directory.is_dir() {
         create_directory(parent(directory))?;
         // With `recursive`, it is no error that another grader has just created it.
-        DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+        DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(directory)
+            .map_err(|error| error_in(directory, error))?;
         give_to_owner_of_parent(directory);
     }
     Ok(())

@@ -1,36 +1,30 @@
-//! Helpers for texts from outside: tables of unknown encoding, reasons of many lines, and errors without a
-//! path.
+//! Helpers for texts from outside: tables of unknown encoding, reasons of many lines, and mistakes in files.
 
+use std::fmt::Display;
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
-use chardetng::EncodingDetector;
-use lab::system::files::read_text;
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use fs_err as fs;
 
-/// Reads a table saved by a spreadsheet, in UTF-8 or in another encoding, which is guessed from the text.
+/// Reads a table saved by a spreadsheet. Without a byte order mark, its encoding is guessed from the text.
 pub(crate) fn read_any(path: &Path) -> io::Result<String> {
-    read_text(path).or_else(|_| {
-        let bytes = fs::read(path).map_err(|error| naming(path, error))?;
-        if bytes.contains(&0) {
-            let why = "this is no text, but perhaps a spreadsheet's own format: save it as CSV";
-            return Err(naming(path, io::Error::other(why)));
-        }
-        // In UTF-8 with a little damage, valid characters outside ASCII outnumber invalid bytes.
-        let text = String::from_utf8_lossy(&bytes);
-        let (stray, other) =
-            text.chars().filter(|c| !c.is_ascii()).partition::<Vec<_>, _>(|c| *c == '\u{fffd}');
-        if stray.len() < other.len() {
-            return Ok(text.into_owned());
-        }
-        let mut detector = EncodingDetector::new();
-        detector.feed(&bytes, true);
-        Ok(detector.guess(None, true).decode(&bytes).0.into_owned())
-    })
+    let bytes = fs::read(path)?;
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&bytes, true);
+    let (text, ..) = detector.guess(None, Utf8Detection::Allow).decode(&bytes);
+    if text.contains('\0') {
+        return Err(error_in(
+            path,
+            "this is no text, but perhaps a spreadsheet's own format: save it as CSV",
+        ));
+    }
+    Ok(text.into_owned())
 }
 
-/// Adds the path to an error.
-pub(crate) fn naming(path: &Path, error: io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+/// An error about the contents of a file.
+pub(crate) fn error_in(path: &Path, why: impl Display) -> io::Error {
+    io::Error::other(format!("{}: {why}", path.display()))
 }
 
 /// The first `max` bytes of a text, up to a whole character, with `ending` if there are more.
@@ -74,10 +68,12 @@ mod tests {
             fs::write(&path, encoding.encode(text).0).unwrap();
             assert_eq!(read_any(&path).unwrap(), text);
         }
-        fs::write(&path, b"Zo\xc3\xab M\xc3\xbcller\xff").unwrap();
+        fs::write(&path, b"\xef\xbb\xbfZo\xc3\xab M\xc3\xbcller\xff").unwrap();
         assert_eq!(read_any(&path).unwrap(), "Zoë Müller\u{fffd}");
+        fs::write(&path, b"\xff\xfeZ\0o\0\xeb\0").unwrap();
+        assert_eq!(read_any(&path).unwrap(), "Zoë");
         fs::write(&path, b"PK\x03\x04\x14\0\xff").unwrap();
         assert!(read_any(&path).unwrap_err().to_string().ends_with("save it as CSV"));
-        assert!(read_any(&place.path().join("no")).unwrap_err().to_string().contains("/no: No such file"));
+        assert!(read_any(&place.path().join("no")).unwrap_err().to_string().contains("/no`: No such file"));
     }
 }

@@ -289,8 +289,8 @@ fn a_build_that_the_machine_stops_is_no_zero() {
 }
 
 fn files_below(directory: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
+    let paths = walkdir::WalkDir::new(directory).into_iter().map(|entry| entry.unwrap().into_path());
+    paths.filter(|path| !path.is_dir()).collect()
 }
 
 #[test]
@@ -310,7 +310,7 @@ fn errors_before_grading_are_named_and_leave_no_grade() {
         &["is not a grade", "did not finish", "grader or its host"],
     );
     // Nothing is built for a submission that does not exist.
-    assert_says(&grade("policy.toml", "none"), &["none: No such file"]);
+    assert_says(&grade("policy.toml", "none"), &["`none`: No such file"]);
     assert!(!place.join("course/target").exists());
     let theirs = run(place, 0, &["policy", "student", "policy.toml"]);
     assert!(theirs.contains("b_2B") && !theirs.contains("sixteen") && !theirs.contains("hidden"), "{theirs}");

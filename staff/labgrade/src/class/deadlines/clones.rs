@@ -4,16 +4,16 @@
 //! git runs programs that it names.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::{fs, io};
 
-use chrono::{DateTime, FixedOffset};
+use fs_err as fs;
 use tempfile::TempDir;
 
-use super::late::minute_of;
 use crate::intake::unpack::SubmissionSource;
-use crate::support::text::naming;
+use crate::support::moment::Moment;
+use crate::support::text::error_in;
 
 /// The submissions of a class that are clones.
 pub(crate) struct Clones {
@@ -33,7 +33,7 @@ pub(crate) struct Clone {
 pub(crate) struct Commit {
     pub(crate) hash: String,
     /// The time comes from the clock of the person who committed.
-    pub(crate) time: DateTime<FixedOffset>,
+    pub(crate) time: Moment,
 }
 
 struct Repository {
@@ -48,7 +48,7 @@ impl Clones {
     /// Returns an error if `until` is given and a clone cannot be read.
     pub(crate) fn open(
         submissions: &mut BTreeMap<String, SubmissionSource>,
-        until: Option<DateTime<FixedOffset>>,
+        until: Option<Moment>,
     ) -> io::Result<Clones> {
         let mut by_name = BTreeMap::new();
         let (mut others, mut without, mut notes) = (Vec::new(), Vec::new(), Vec::new());
@@ -67,7 +67,7 @@ impl Clones {
                     }
                     by_name.insert(name.clone(), clone);
                 }
-                Some(Err(error)) if until.is_some() => return Err(naming(&part.path, error)),
+                Some(Err(error)) if until.is_some() => return Err(error_in(&part.path, error)),
                 Some(Err(error)) => notes.push(format!("The time of {name} is not known: {error}")),
             }
         }
@@ -95,7 +95,7 @@ impl Clones {
 
 impl Clone {
     /// Opens the repository in `directory`. Returns `None` if it has no commit until the end of this minute.
-    pub(crate) fn open(directory: &Path, until: Option<DateTime<FixedOffset>>) -> io::Result<Option<Clone>> {
+    pub(crate) fn open(directory: &Path, until: Option<Moment>) -> io::Result<Option<Clone>> {
         let theirs = directory.join(".git");
         if !theirs.is_dir()
             || theirs.join("reftable").exists()
@@ -115,8 +115,7 @@ impl Clone {
         if theirs.join("shallow").exists() {
             fs::copy(theirs.join("shallow"), repository.ours.path().join("shallow"))?;
         }
-        let is_in_time =
-            |commit: &Commit| until.is_none_or(|until| minute_of(commit.time) <= minute_of(until));
+        let is_in_time = |commit: &Commit| until.is_none_or(|until| commit.time.minute() <= until.minute());
         let last = repository.history(&head)?.into_iter().find(is_in_time);
         Ok(last.map(|last| Clone { repository, last }))
     }
@@ -179,7 +178,7 @@ fn head(theirs: &Path) -> io::Result<Option<String>> {
     let read = |name: &str| match fs::read_to_string(theirs.join(name)) {
         Ok(text) => Ok(Some(text.trim().to_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(naming(&theirs.join(name), error)),
+        Err(error) => Err(error),
     };
     let head = read("HEAD")?.unwrap_or_default();
     let hash = match head.strip_prefix("ref: ").filter(|it| it.starts_with("refs/") && !it.contains("..")) {

@@ -2,19 +2,21 @@
 
 use std::{fmt, io};
 
-use chrono::{DateTime, FixedOffset, NaiveDateTime, SecondsFormat, TimeDelta};
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 
 use crate::class::roster::dates::zone::{Zone, ZonedDue};
 use crate::class::roster::lengths::Length;
 use crate::intake::policy::{DeadlinePolicy, Policy};
 use crate::runs::results::{LateWork, number};
+use crate::support::moment::Moment;
 
 /// The policy's deadline, or that of a student with an extension. Late days end by the course's clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Deadline {
     /// With the offset that the course's clocks then have.
-    due: Due,
+    pub(crate) due: Moment,
     /// Without it, the clocks always have the offset of `due`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     zone: Option<Zone>,
@@ -25,11 +27,6 @@ pub(crate) struct Deadline {
     percent_per_day: Option<f64>,
     days_max: Option<u32>,
 }
-
-/// A time with its offset from UTC, stored as text.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-struct Due(DateTime<FixedOffset>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lateness {
@@ -53,36 +50,15 @@ impl fmt::Display for Lateness {
     }
 }
 
-impl TryFrom<String> for Due {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Due, String> {
-        // TOML allows a time without seconds, and RFC 3339 does not.
-        let time =
-            DateTime::parse_from_rfc3339(&text).or_else(|_| DateTime::parse_from_str(&text, "%FT%R%#z"));
-        time.map(Due).map_err(|error| format!("the deadline {text} cannot be read: {error}"))
-    }
-}
-
-impl From<Due> for String {
-    fn from(due: Due) -> String {
-        due.0.to_rfc3339_opts(SecondsFormat::AutoSi, true)
-    }
-}
-
 impl TryFrom<&DeadlinePolicy> for Deadline {
     type Error = io::Error;
 
     fn try_from(policy: &DeadlinePolicy) -> io::Result<Deadline> {
         let DeadlinePolicy { due, points_per_day, percent_per_day, days_max, .. } = *policy;
-        let due = Due::try_from(due.to_string()).map_err(io::Error::other)?;
+        let due =
+            due.to_string().parse().map_err(|why| io::Error::other(format!("`deadline.due`: {why}")))?;
         Ok(Deadline { due, zone: None, grace_minutes: None, points_per_day, percent_per_day, days_max })
     }
-}
-
-/// The minute that a moment lies in, counted from 1970.
-pub(super) fn minute_of(time: DateTime<FixedOffset>) -> i64 {
-    time.timestamp().div_euclid(60)
 }
 
 impl Deadline {
@@ -92,9 +68,9 @@ impl Deadline {
         let Some(rules) = &policy.deadline else { return Ok(None) };
         let grace_minutes = policy.grace_minutes.filter(|minutes| *minutes > 0);
         let deadline = Deadline { zone, grace_minutes, ..Deadline::try_from(rules)? };
-        let offset = zone.map(|zone| zone.offset_at(deadline.due()));
-        if let Some(offset) = offset.filter(|offset| offset != deadline.due().offset()) {
-            let (due, zone) = (rules.due, deadline.zone_name());
+        let local = deadline.local(deadline.due);
+        if local.offset != deadline.due.offset {
+            let (due, zone, offset) = (rules.due, deadline.zone_name(), local.offset_text());
             let why =
                 format!("`deadline.due` is {due}, but {zone} is then at {offset}: write it with that offset");
             return Err(io::Error::other(why));
@@ -102,112 +78,103 @@ impl Deadline {
         Ok(Some(deadline))
     }
 
-    pub(crate) fn due(&self) -> DateTime<FixedOffset> {
-        self.due.0
-    }
-
     /// The end of an extension of this length.
-    pub(crate) fn after(&self, length: Length) -> DateTime<FixedOffset> {
+    pub(crate) fn after(&self, length: Length) -> Moment {
         match length {
-            Length::Elapsed(time) => self.local(self.due() + time),
-            Length::ByClock(time) if time.is_zero() => self.due(),
-            Length::ByClock(time) => self.end_at(self.due().naive_local() + time),
+            Length::Elapsed(time) => self.local(self.due.plus(time)),
+            Length::ByClock(time) if time.is_zero() => self.due,
+            Length::ByClock(time) => self.end_at(self.due.local().saturating_add(time)),
         }
     }
 
     /// The deadline of a student with an extension until this moment. An extension never shortens it.
-    pub(crate) fn extended(&self, until: Option<DateTime<FixedOffset>>) -> Deadline {
-        let until = until.filter(|until| *until > self.due());
-        Deadline { due: until.map_or(self.due, |until| Due(self.local(until))), ..*self }
+    pub(crate) fn extended(&self, until: Option<Moment>) -> Deadline {
+        let until = until.filter(|until| *until > self.due);
+        Deadline { due: until.map_or(self.due, |until| self.local(until)), ..*self }
     }
 
     /// Whether both are the same. Earlier releases stored the local time of an extension with the policy's offset,
     /// even after a change of the clocks.
     pub(crate) fn is_stored_as(&self, stored: &Deadline) -> bool {
-        let is_local = stored.local(stored.due()).offset() == stored.due().offset();
-        let due = if is_local { stored.due } else { Due(stored.end_at(stored.due().naive_local())) };
+        let is_local = stored.local(stored.due).offset == stored.due.offset;
+        let due = if is_local { stored.due } else { stored.end_at(stored.due.local()) };
         *self == Deadline { due, ..*stored }
     }
 
     /// The name of the time zone, or else the offset from UTC.
     pub(crate) fn zone_name(&self) -> String {
-        self.zone.map_or_else(|| self.due().offset().to_string(), String::from)
+        self.zone.map_or_else(|| self.due.offset_text(), String::from)
     }
 
     pub(super) fn zoned_due(&self) -> ZonedDue {
-        ZonedDue { time: self.due(), zone: self.zone }
+        ZonedDue { time: self.due, zone: self.zone }
     }
 
     /// Whether the policy names no time zone, and one that fits its deadline would change the deduction. The work was
     /// handed in at `time`, by a student whose deadline `own` is a time on the course's clocks.
-    pub(crate) fn needs_zone(&self, own: &Deadline, time: DateTime<FixedOffset>) -> bool {
+    pub(crate) fn needs_zone(&self, own: &Deadline, time: Moment) -> bool {
         self.differs_in_a_zone(own, time, |zoned| {
-            zoned.extended(Some(zoned.end_at(own.due().naive_local()))).days_late(time)
+            zoned.extended(Some(zoned.end_at(own.due.local()))).days_late(time)
         })
     }
 
     /// Like [`needs_zone`](Deadline::needs_zone), if `own` lies a number of hours after the policy's deadline, and
     /// `time` may have been read from the course's clocks.
-    pub(crate) fn hours_need_zone(&self, own: &Deadline, time: DateTime<FixedOffset>) -> bool {
+    pub(crate) fn hours_need_zone(&self, own: &Deadline, time: Moment) -> bool {
         self.differs_in_a_zone(own, time, |zoned| {
-            zoned.extended(Some(own.due())).days_late(zoned.handed_in_at(time.naive_local()))
+            zoned.extended(Some(own.due)).days_late(zoned.handed_in_at(time.local()))
         })
     }
 
     /// Like [`needs_zone`](Deadline::needs_zone), if a host has given `own` and `time` with their offsets from UTC.
-    pub(crate) fn moments_need_zone(&self, own: &Deadline, time: DateTime<FixedOffset>) -> bool {
-        self.differs_in_a_zone(own, time, |zoned| zoned.extended(Some(own.due())).days_late(time))
+    pub(crate) fn moments_need_zone(&self, own: &Deadline, time: Moment) -> bool {
+        self.differs_in_a_zone(own, time, |zoned| zoned.extended(Some(own.due)).days_late(time))
     }
 
     /// `days_in` gives the late days, from the policy's deadline with a zone.
-    fn differs_in_a_zone(
-        &self,
-        own: &Deadline,
-        time: DateTime<FixedOffset>,
-        days_in: impl Fn(Deadline) -> u32,
-    ) -> bool {
+    fn differs_in_a_zone(&self, own: &Deadline, time: Moment, days_in: impl Fn(Deadline) -> u32) -> bool {
         let days = own.days_late(time);
         let costs_differ = |other: u32| own.costs_less(days.min(other), days.max(other));
         // Reading all zones takes time, and clocks change by an hour.
-        let shifted = [-1, 1].map(|hours| time.checked_add_signed(TimeDelta::hours(hours)));
-        if self.zone.is_some() || !shifted.into_iter().flatten().any(|time| costs_differ(own.days_late(time)))
-        {
+        let shifted = [-1, 1].map(|hours| time.plus(SignedDuration::from_hours(hours)));
+        if self.zone.is_some() || !shifted.into_iter().any(|time| costs_differ(own.days_late(time))) {
             return false;
         }
         Zone::all()
-            .filter(|zone| zone.offset_at(self.due()) == *self.due().offset())
+            .filter(|zone| zone.offset_at(self.due) == self.due.offset)
             .any(|zone| costs_differ(days_in(Deadline { zone: Some(zone), ..*self })))
     }
 
     /// This moment with the offset that the course's clocks then have.
-    pub(crate) fn local(&self, time: DateTime<FixedOffset>) -> DateTime<FixedOffset> {
+    pub(crate) fn local(&self, time: Moment) -> Moment {
         self.zoned_due().local(time)
     }
 
     /// The moment of work that was handed in at this local time. If the clocks show it twice, the first counts.
-    pub(crate) fn handed_in_at(&self, time: NaiveDateTime) -> DateTime<FixedOffset> {
+    pub(crate) fn handed_in_at(&self, time: DateTime) -> Moment {
         self.zoned_due().moments(time)[0]
     }
 
     /// The moment of a deadline at this local time. If the clocks show it twice, the last counts.
-    pub(super) fn end_at(&self, time: NaiveDateTime) -> DateTime<FixedOffset> {
+    pub(super) fn end_at(&self, time: DateTime) -> Moment {
         self.zoned_due().moments(time)[1]
     }
 
     /// The number of days begun between the deadline and this moment. The grace period follows the deadline, and the
     /// end of each late day. Each end includes its minute, so 23:59:30 is in time for 23:59:00.
-    pub(crate) fn days_late(&self, handed_in: DateTime<FixedOffset>) -> u32 {
-        let grace = TimeDelta::minutes(self.grace_minutes.unwrap_or(0).into());
+    pub(crate) fn days_late(&self, handed_in: Moment) -> u32 {
+        let grace = SignedDuration::from_mins(self.grace_minutes.unwrap_or(0).into());
         let is_within = |days: &u32| {
-            let end = self.after(Length::ByClock(TimeDelta::days((*days).into())));
-            minute_of(handed_in) <= minute_of(end + grace)
+            let end = self.after(Length::ByClock(SignedDuration::from_hours(24 * i64::from(*days))));
+            handed_in.minute() <= end.plus(grace).minute()
         };
         // A change of the clocks moves the end of a day by less than a day.
-        let at_least = u32::try_from((handed_in - self.due() - grace).num_days() - 1).unwrap_or(0);
+        let late = handed_in.instant.duration_since(self.due.instant) - grace;
+        let at_least = u32::try_from(late.as_hours() / 24 - 1).unwrap_or(0);
         (at_least..u32::MAX).find(is_within).unwrap_or(u32::MAX)
     }
 
-    pub(crate) fn lateness(&self, handed_in: DateTime<FixedOffset>) -> Lateness {
+    pub(crate) fn lateness(&self, handed_in: Moment) -> Lateness {
         match self.days_late(handed_in) {
             0 => Lateness::OnTime,
             days => Lateness::Days(days),
@@ -215,9 +182,9 @@ impl Deadline {
     }
 
     /// The deduction from an assignment of `points_max`, with its reason. `None` if the work is on time.
-    pub(crate) fn late_work(&self, handed_in: DateTime<FixedOffset>, points_max: f64) -> Option<LateWork> {
+    pub(crate) fn late_work(&self, handed_in: Moment, points_max: f64) -> Option<LateWork> {
         let late @ Lateness::Days(days) = self.lateness(handed_in) else { return None };
-        let [due, time] = [self.due(), self.local(handed_in)].map(|time| time.naive_local());
+        let [due, time] = [self.due, self.local(handed_in)].map(Moment::local_text);
         let grace =
             self.grace_minutes.map_or(String::new(), |minutes| format!(" plus {minutes} min of grace"));
         let reason =
@@ -226,7 +193,7 @@ impl Deadline {
     }
 
     /// The reason if the work is later than the last day that gets points.
-    pub(crate) fn too_late(&self, handed_in: DateTime<FixedOffset>) -> Option<String> {
+    pub(crate) fn too_late(&self, handed_in: Moment) -> Option<String> {
         self.days_max.filter(|max| self.days_late(handed_in) > *max)?;
         Some(self.late_work(handed_in, 0.0)?.reason)
     }
@@ -401,11 +368,12 @@ pub(crate) mod tests {
     fn hours_and_the_grace_period_are_elapsed_time() {
         for due in ["2026-10-24T23:59:00+02:00", "2027-03-27T23:59:00+01:00"] {
             for minutes in (30..3000).step_by(30) {
-                let (plain, time) = (deadline_in(BERLIN, due), TimeDelta::minutes(minutes));
+                let (plain, time) = (deadline_in(BERLIN, due), SignedDuration::from_mins(minutes));
                 let extended = plain.extended(Some(plain.after(Length::Elapsed(time))));
                 for own in [extended, deadline_in(&format!("{BERLIN}\ngrace_minutes = {minutes}"), due)] {
-                    let days = [-1200, 59, 60, 1200]
-                        .map(|seconds| own.days_late(plain.due() + time + TimeDelta::seconds(seconds)));
+                    let days = [-1200, 59, 60, 1200].map(|seconds| {
+                        own.days_late(plain.due.plus(time + SignedDuration::from_secs(seconds)))
+                    });
                     assert_eq!(days, [0, 0, 1, 1], "{due} and {minutes} minutes");
                 }
             }
@@ -418,6 +386,13 @@ pub(crate) mod tests {
         let stored = |due: &str| Deadline { due: due.to_owned().try_into().unwrap(), ..own };
         let dues = ["2026-10-27T23:59:00+02:00", "2026-10-27T23:59:00+01:00", "2026-10-27T22:59:00+01:00"];
         assert_eq!(dues.map(|due| own.is_stored_as(&stored(due))), [true, true, false]);
+    }
+
+    #[test]
+    fn the_end_of_the_calendar_is_a_late_time_and_an_endless_extension() {
+        let (deadline, last) = (deadline_in(BERLIN, AUTUMN), "9999-12-31T23:59:59-12:00".parse().unwrap());
+        assert!(deadline.days_late(last) > 2_000_000);
+        assert_eq!(deadline.until("9999-12-31T23:59:00").days_late(deadline.due), 0);
     }
 
     #[test]
@@ -436,7 +411,7 @@ pub(crate) mod tests {
 
     #[test]
     fn an_extension_never_shortens_the_time() {
-        let due = |until: &str| deadline(1.0, None).until(until).due().to_rfc3339();
+        let due = |until: &str| deadline(1.0, None).until(until).due.to_rfc3339();
         assert_eq!(due("2026-12-03T12:00:00"), "2026-12-03T12:00:00+01:00");
         assert_eq!(due("2026-11-03T12:00:00"), "2026-12-01T23:59:00+01:00");
     }

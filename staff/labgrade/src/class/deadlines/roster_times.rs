@@ -3,22 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use chrono::{DateTime, Datelike as _, FixedOffset, NaiveTime, Timelike as _};
+use jiff::civil::Time;
+use jiff::tz::Offset;
 
 use super::late::Deadline;
 use crate::class::roster::columns::{EXTENSION_WORDS, mentions};
-use crate::class::roster::dates::{self, Time};
+use crate::class::roster::dates::{self, CellTime};
 use crate::class::roster::lengths::{Length, Unit, length};
 use crate::class::roster::lists::listed;
 use crate::class::roster::{Roster, plain};
+use crate::support::moment::Moment;
 
 /// Times by student, as an index into the roster. They have the offset of the course's clocks, or 0 without a deadline.
-pub(crate) type Times = BTreeMap<usize, DateTime<FixedOffset>>;
+pub(crate) type Times = BTreeMap<usize, Moment>;
 
 /// One minute after midnight. The minute before still belongs to a deadline at 23:59 with a minute of grace.
-const START_OF_DAY: NaiveTime = NaiveTime::from_hms_opt(0, 1, 0).unwrap();
+const START_OF_DAY: Time = Time::constant(0, 1, 0, 0);
 /// The last minute of a day.
-const END_OF_DAY: NaiveTime = NaiveTime::from_hms_opt(23, 59, 0).unwrap();
+const END_OF_DAY: Time = Time::constant(23, 59, 0, 0);
 
 /// Reads the times of a roster. A cell that cannot be read is an error if its student has a submission.
 pub(crate) struct Reader<'a> {
@@ -40,14 +42,16 @@ impl Reader<'_> {
         if let Some(column) = self.roster.extensions.filter(|column| !columns.contains_key(column)) {
             columns.insert(column, self.lengths_or_ends(column, deadline)?);
         }
-        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != deadline.due()));
+        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != deadline.due));
         Ok(columns)
     }
 
     /// Reads new deadlines. A date alone has the time of day of the policy's.
     fn ends(&self, column: usize, cells: &[(usize, &str)], deadline: &Deadline) -> io::Result<Times> {
-        let end = |Time { date, clock, moment, .. }| {
-            moment.unwrap_or_else(|| deadline.end_at(date.and_time(clock.unwrap_or(deadline.due().time()))))
+        let end = |CellTime { date, clock, moment, .. }| {
+            moment.unwrap_or_else(|| {
+                deadline.end_at(date.to_datetime(clock.unwrap_or(deadline.due.local().time())))
+            })
         };
         Ok(self.read(column, cells)?.into_iter().map(|(student, time)| (student, end(time))).collect())
     }
@@ -68,7 +72,7 @@ impl Reader<'_> {
         // In spring, 1.5 may be the first of May.
         let may_be_date = |cell: &str| {
             let day = cell.strip_suffix(".5").and_then(|day| day.parse().ok());
-            unit == Some(Unit::Days) && matches!((day, deadline.due().month()), (Some(1..=31), 3..=5))
+            unit == Some(Unit::Days) && matches!((day, deadline.due.local().month()), (Some(1..=31), 3..=5))
         };
         let length = |cell, unit| length(cell, unit).filter(|_| !may_be_date(cell));
         let others: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell, unit).is_none()).collect();
@@ -95,7 +99,7 @@ impl Reader<'_> {
         let Some((student, time)) = times.iter().max_by_key(|(_, time)| **time) else {
             return format!("{what} (none)");
         };
-        let (cell, time) = (self.roster.cell(*student, column), time.naive_local());
+        let (cell, time) = (self.roster.cell(*student, column), time.local_text());
         let zone = self.deadline.map_or(String::new(), |deadline| format!(" {}", deadline.zone_name()));
         format!("{what} ({}); {:?} means {time}{zone}", times.len(), in_status(cell).unwrap_or(cell))
     }
@@ -103,14 +107,14 @@ impl Reader<'_> {
     /// The times of the submissions. `deadline_of` gives the deadline of a student.
     pub(crate) fn handed_in(&self, deadline_of: impl Fn(usize) -> Option<Deadline>) -> io::Result<Times> {
         let Some(column) = self.roster.times else { return Ok(Times::new()) };
-        let time = |(student, time): (usize, Time)| {
+        let time = |(student, time): (usize, CellTime)| {
             let at = |clock| {
-                let time = time.date.and_time(clock);
-                self.deadline.map_or(time.and_utc().fixed_offset(), |deadline| deadline.handed_in_at(time))
+                let time = time.date.to_datetime(clock);
+                self.deadline.map_or(Moment::new(time, Offset::UTC), |deadline| deadline.handed_in_at(time))
             };
             // A date alone is enough if the whole day has the same deduction.
             let is_enough = |own: Deadline| {
-                let due = own.due().naive_local();
+                let due = own.due.local();
                 let is_in_grace = own.days_late(at(START_OF_DAY)) != own.days_late(at(END_OF_DAY));
                 time.date < due.date() || (due.hour(), due.minute()) == (23, 59) && !is_in_grace
             };
@@ -133,7 +137,7 @@ impl Reader<'_> {
         cells.filter(|(_, cell)| !cell.chars().all(|c| c.is_whitespace() || "-–—".contains(c)))
     }
 
-    fn read(&self, column: usize, cells: &[(usize, &str)]) -> io::Result<Vec<(usize, Time)>> {
+    fn read(&self, column: usize, cells: &[(usize, &str)]) -> io::Result<Vec<(usize, CellTime)>> {
         let due = self.deadline.map(Deadline::zoned_due);
         // The cells of other students help to find the order of day and month.
         let matters =
@@ -148,13 +152,13 @@ impl Reader<'_> {
     }
 
     /// Returns an error if the title of a column names UTC, and one of its times would be read in another zone.
-    fn check_zone_in_title(&self, column: usize, times: &[(usize, Time)]) -> io::Result<()> {
+    fn check_zone_in_title(&self, column: usize, times: &[(usize, CellTime)]) -> io::Result<()> {
         let title = &self.roster.header()[column];
         let Some(deadline) = self.deadline.filter(|_| mentions(title, "utc gmt")) else { return Ok(()) };
         let title_has_offset = title.contains(['+', '-', '−']);
         for (student, time) in times.iter().filter(|(_, time)| time.moment.is_none()) {
-            let local = deadline.handed_in_at(time.date.and_time(time.clock.unwrap_or(END_OF_DAY)));
-            if title_has_offset || local.offset().local_minus_utc() != 0 {
+            let local = deadline.handed_in_at(time.date.to_datetime(time.clock.unwrap_or(END_OF_DAY)));
+            if title_has_offset || local.offset != Offset::UTC {
                 let why = format!(
                     "has no offset from UTC, but its title names one: end each time in its offset, such as Z. If \
                      the times are local ({}), take the zone out of the title",
@@ -194,7 +198,7 @@ pub(crate) fn without_effect(roster: &Roster, deadline: Option<Deadline>, ends: 
         let warning = "--extensions has no effect, because the grader deducts nothing for late work";
         return roster.options.extensions.is_some().then(|| warning.to_owned());
     };
-    let early = ends.iter().filter(|(_, end)| **end < deadline.due());
+    let early = ends.iter().filter(|(_, end)| **end < deadline.due);
     let names: Vec<&str> = early.map(|(student, _)| roster.students[*student].called.as_str()).collect();
     (!names.is_empty()).then(|| {
         let names = listed(names.into_iter());
@@ -235,7 +239,7 @@ mod tests {
         let times = times.map_err(|error| error.to_string())?;
         Ok(times
             .iter()
-            .map(|(student, time)| format!("{student}: {}", time.naive_local()))
+            .map(|(student, time)| format!("{student}: {}", time.local_text()))
             .collect::<Vec<_>>()
             .join(", "))
     }

@@ -1,12 +1,13 @@
 //! [`Member`]: one submission of a class, with its results, its students and its time.
 
-use chrono::{DateTime, FixedOffset, NaiveDateTime};
+use jiff::tz::Offset;
 
 use super::adjustments::Row;
 use crate::class::deadlines::late::{Deadline, Lateness};
 use crate::class::roster::entry::Entry;
 use crate::record::sum::{Kind, Sum};
 use crate::runs::results::{GradebookTerms, LateWork, Results, State};
+use crate::support::moment::Moment;
 use crate::support::text::first_line;
 
 /// A submission.
@@ -22,7 +23,7 @@ pub(crate) struct Member {
     /// Whether the staff have excluded this submission, or it is that of Canvas's Test Student.
     pub(super) is_excluded: bool,
     /// The time of the submission according to the roster.
-    pub(super) listed: Option<DateTime<FixedOffset>>,
+    pub(super) listed: Option<Moment>,
     /// The deadline for this submission, with the longest extension of its students.
     pub(super) deadline: Option<Deadline>,
     /// Whether one of its students has an extension in hours or minutes.
@@ -30,7 +31,7 @@ pub(crate) struct Member {
     /// Whether the deduction for one of its commits depends on a time zone that the policy does not name.
     pub(super) commit_needs_zone: bool,
     /// The time of a clone's last commit, which `batch` knows before there are results.
-    pub(crate) committed: Option<DateTime<FixedOffset>>,
+    pub(crate) committed: Option<Moment>,
     /// Whether `merge` has no final results of it. It may be a clone, whose time comes with them.
     pub(crate) awaits_results: bool,
     /// Whether the stored deduction for late work counts, because the roster that gave it is not known.
@@ -114,19 +115,16 @@ impl Member {
 
     /// The time in the name of the entry, or else that in the roster, or else that of the graded commit. Its offset is
     /// that of the course's clocks, or 0 without a deadline.
-    pub(super) fn handed_in(&self) -> Option<DateTime<FixedOffset>> {
+    pub(super) fn handed_in(&self) -> Option<Moment> {
         self.time_of(self.results.as_ref())
     }
 
-    fn time_of(&self, results: Option<&Results>) -> Option<DateTime<FixedOffset>> {
-        let without_zone = |time: NaiveDateTime| time.and_utc().fixed_offset();
+    fn time_of(&self, results: Option<&Results>) -> Option<Moment> {
+        let without_zone = |time| Moment::new(time, Offset::UTC);
         let in_name = |time| self.deadline.map_or(without_zone(time), |deadline| deadline.handed_in_at(time));
         self.entry.handed_in.map(in_name).or(self.listed).or_else(|| {
-            let committed = DateTime::parse_from_rfc3339(results?.committed.as_ref()?).ok()?;
-            Some(
-                self.deadline
-                    .map_or(without_zone(committed.naive_local()), |deadline| deadline.local(committed)),
-            )
+            let committed: Moment = results?.committed.as_ref()?.parse().ok()?;
+            Some(self.deadline.map_or(without_zone(committed.local()), |deadline| deadline.local(committed)))
         })
     }
 

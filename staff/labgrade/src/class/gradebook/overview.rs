@@ -204,7 +204,7 @@ impl Class {
 
     fn extensions(&self) -> String {
         let lines = self.members.iter().filter(|it| it.deadline != self.deadline).filter_map(|member| {
-            Some(format!("| {} | {} |\n", plain(&member.name), member.deadline?.due().naive_local()))
+            Some(format!("| {} | {} |\n", plain(&member.name), member.deadline?.due.local_text()))
         });
         part("Extensions", "| submission | deadline |\n|---|---|\n", lines)
     }
@@ -238,7 +238,7 @@ impl Class {
 
 impl Member {
     fn time(&self) -> String {
-        self.handed_in().map_or(String::new(), |time| time.naive_local().to_string())
+        self.handed_in().map_or(String::new(), |time| time.local_text())
     }
 
     /// Whether it has final or provisional points. The others' cells stay empty, because a 0 looks like a grade.

@@ -48,14 +48,14 @@ fn each_time_is_read() {
             _ if cell.contains("p. m.") || cell.contains("下午") => "2026-12-27 22:00",
             _ => "2026-12-27 10:00",
         };
-        assert_eq!(time.map_or(String::new(), |it| it.format("%F %R").to_string()), right, "{cell}");
+        assert_eq!(time.map_or(String::new(), |it| it.local().strftime("%F %R").to_string()), right, "{cell}");
     }
 }
 
 #[test]
 fn each_extension_is_read() {
     let ends = examples("Extensions", 0).into_iter().map(|cell| {
-        with_cell("Extension", &cell, |_| {}).deadline.unwrap().due().format("%d %R").to_string()
+        with_cell("Extension", &cell, |_| {}).deadline.unwrap().due.local().strftime("%d %R").to_string()
     });
     assert_eq!(
         Vec::from_iter(ends),

@@ -11,14 +11,14 @@
 //!
 //! Canvas and Moodle export only the last attempt. The others can export all of them.
 
-use chrono::NaiveDateTime;
+use jiff::civil::DateTime;
 
 /// A file or directory in the directory of a class.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) sender: Sender,
     /// The time of the attempt, in the time zone of the course system. Blackboard and Brightspace have it in the name.
-    pub(crate) handed_in: Option<NaiveDateTime>,
+    pub(crate) handed_in: Option<DateTime>,
     /// Canvas's mark `LATE`.
     pub(crate) is_late: bool,
     /// The student's own name for the file. `None` for a directory, and for a name in no known form.
@@ -118,7 +118,7 @@ fn blackboard(name: &str) -> Option<Entry> {
     const TIME: &str = "2026-12-01-10-11-12";
     let (title_and_user, after) = name.rsplit_once("_attempt_")?;
     let (time, rest) = after.split_at_checked(TIME.len())?;
-    let handed_in = NaiveDateTime::parse_from_str(time, "%Y-%m-%d-%H-%M-%S").ok()?;
+    let handed_in = DateTime::strptime("%Y-%m-%d-%H-%M-%S", time).ok()?;
     Some(Entry {
         sender: Sender::Blackboard { title_and_user: title_and_user.to_owned() },
         handed_in: Some(handed_in),
@@ -139,11 +139,7 @@ fn brightspace(name: &str) -> Option<Entry> {
         let [month, day, year, clock, half] = Vec::from_iter(parts[at].split_whitespace())[..] else {
             return None;
         };
-        NaiveDateTime::parse_from_str(
-            &format!("{month} {day} {year} {clock:0>4} {half}"),
-            "%b %d, %Y %I%M %p",
-        )
-        .ok()
+        DateTime::strptime("%b %d, %Y %I%M %p", format!("{month} {day} {year} {clock:0>4} {half}")).ok()
     };
     Some(Entry {
         sender: Sender::Brightspace {
@@ -221,10 +217,18 @@ mod tests {
     }
 
     #[test]
+    fn brightspace_names_contain_the_time() {
+        for (clock, time) in [("1011 AM", "10:11"), ("905 PM", "21:05"), ("1205 AM", "00:05")] {
+            let entry = file(&format!("271836-442356 - Amy Lee - Dec 1, 2026 {clock} - raft.rs"));
+            assert_eq!(entry.handed_in.unwrap().to_string(), format!("2026-12-01T{time}:00"));
+        }
+    }
+
+    #[test]
     fn blackboard_names_contain_the_time() {
         let first = file("Lab_2B_alee_attempt_2026-12-01-10-11-12_raft.rs");
         assert_eq!(first.sender, Sender::Blackboard { title_and_user: "Lab_2B_alee".into() });
-        assert_eq!(first.handed_in.unwrap().to_string(), "2026-12-01 10:11:12");
+        assert_eq!(first.handed_in.unwrap().to_string(), "2026-12-01T10:11:12");
         assert_eq!(first.file.as_deref(), Some("raft.rs"));
         let comment = file("Lab_2B_alee_attempt_2026-12-01-10-11-12.txt");
         assert!(comment.is_comment && (comment.sender, comment.handed_in) == (first.sender, first.handed_in));

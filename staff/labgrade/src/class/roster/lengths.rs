@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use chrono::TimeDelta;
+use jiff::SignedDuration;
 use regex_lite::Regex;
 
 use super::columns::{EXTENSION_WORDS, terms, title};
@@ -20,9 +20,9 @@ pub(crate) enum Unit {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Length {
     /// Minutes or hours.
-    Elapsed(TimeDelta),
+    Elapsed(SignedDuration),
     /// Days or weeks. Whole ones end at the time of day at which they began.
-    ByClock(TimeDelta),
+    ByClock(SignedDuration),
 }
 
 /// The words for each unit. Days come first, because they are the unit of a title that names none.
@@ -77,7 +77,7 @@ pub(crate) fn length(cell: &str, of_column: Option<Unit>) -> Option<Length> {
     };
     // Minutes are whole, so that `1,440` is not read as 1.44. Elsewhere, four digits are a year or an ID.
     let is_plausible = if unit == Unit::Minutes { !parts[1].contains(['.', ',']) } else { number < 1000.0 };
-    let time = is_plausible.then(|| TimeDelta::minutes((number * unit.minutes()).round() as i64))?;
+    let time = is_plausible.then(|| SignedDuration::from_mins((number * unit.minutes()).round() as i64))?;
     Some(match unit {
         Unit::Minutes | Unit::Hours => Length::Elapsed(time),
         Unit::Days | Unit::Weeks => Length::ByClock(time),
@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn a_cell_may_have_its_own_unit() {
         let hours =
-            |cell| length(cell, None).map(|(Length::Elapsed(time) | Length::ByClock(time))| time.num_hours());
+            |cell| length(cell, None).map(|(Length::Elapsed(time) | Length::ByClock(time))| time.as_hours());
         assert_eq!(["0", "24\u{a0}h", "1440 min", "1 Week"].map(hours), [0, 24, 24, 168].map(Some));
         assert_eq!(["24", "2 working days", "1,440 min", "3,000 min", "3 Dec"].map(hours), [None; 5]);
     }

@@ -8,7 +8,7 @@ use super::identity::Key;
 use super::owners::stem;
 use super::table::Table;
 use super::{Roster, plain};
-use crate::support::text::naming;
+use crate::support::text::error_in;
 
 /// The students by the index of their submission. An excluded submission has none.
 pub(crate) type Settled = BTreeMap<usize, BTreeSet<usize>>;
@@ -56,7 +56,7 @@ impl Matches {
         let mut settled = Settled::new();
         for (row, submission, student, others) in &self.0 {
             let path = roster.options.matches.as_deref().unwrap_or(Path::new(""));
-            let error = |why: String| Err(naming(path, io::Error::other(format!("row {row}: {why}"))));
+            let error = |why: String| Err(error_in(path, format!("row {row}: {why}")));
             let place = match find(names, submission)[..] {
                 [place] => place,
                 [] => return error(format!("no submission is called {submission:?}")),

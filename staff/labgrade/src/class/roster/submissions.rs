@@ -2,13 +2,14 @@
 //! submission.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
+
+use fs_err as fs;
 
 use super::entry::{Entry, Sender};
 use crate::intake::unpack::{Part, SubmissionSource};
 use crate::support::private;
-use crate::support::text::naming;
 
 /// Files of operating systems; the tables of a batch, which may have been copied there; and the lists in the
 /// downloads of Brightspace, Gradescope and Classroom 50.
@@ -23,8 +24,8 @@ pub(crate) fn submissions(
     is_other: impl Fn(&Path) -> bool,
 ) -> io::Result<BTreeMap<String, SubmissionSource>> {
     outside(class, out, "--out")?;
-    private::create_directory(out).map_err(|error| naming(out, error))?;
-    let entries = fs::read_dir(class).map_err(|error| naming(class, error))?;
+    private::create_directory(out)?;
+    let entries = fs::read_dir(class)?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<PathBuf>>>()?;
     paths.retain(|path| !is_other(path));
     paths.sort();
@@ -56,7 +57,7 @@ fn is_gradescopes_export(name: &str) -> bool {
 /// Returns an error if `out`, the value of an option, is inside the class, where the next batch would take it
 /// for a submission. Call this before creating `out`.
 pub(crate) fn outside(class: &Path, out: &Path, option: &str) -> io::Result<()> {
-    let class_is_at = class.canonicalize().map_err(|error| naming(class, error))?;
+    let class_is_at = fs::canonicalize(class)?;
     let made_in = std::path::absolute(out)?.ancestors().find_map(|path| path.canonicalize().ok());
     if made_in.is_some_and(|path| path.starts_with(class_is_at)) {
         return Err(io::Error::other(format!(
@@ -124,7 +125,7 @@ mod tests {
             "{error}"
         );
         let error = submissions(&place.path().join("none"), &place.path().join("out")).unwrap_err();
-        assert!(error.to_string().contains("none: No such file"), "{error}");
+        assert!(error.to_string().contains("none`: No such file"), "{error}");
     }
 
     #[test]

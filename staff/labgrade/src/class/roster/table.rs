@@ -71,7 +71,7 @@ pub(crate) fn read(path: &Path) -> io::Result<Table> {
     };
     let tables = b"\t;,".iter().map(|delimiter| parse(text, *delimiter));
     let table = tables.collect::<io::Result<Vec<_>>>()?.into_iter().max_by_key(alike).unwrap_or_default();
-    let refused = |why: String| Err(text::naming(path, io::Error::other(why)));
+    let refused = |why: String| Err(text::error_in(path, why));
     let Some((last, number)) = table.rows.last().zip(table.numbers.last()) else {
         return refused("the table is empty".into());
     };

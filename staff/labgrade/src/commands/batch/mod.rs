@@ -17,15 +17,12 @@ mod remembered;
 mod summary;
 
 use std::cell::Cell;
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use chrono::{DateTime, FixedOffset};
 use lab::grading::rounding::total;
-use rustix::fs::FlockOperation;
-use rustix::io::Errno;
 
 use super::options::Rules;
 use crate::class::deadlines::clones::{Clone, Clones};
@@ -40,10 +37,12 @@ use crate::record::stored;
 use crate::report::folder;
 use crate::report::formats::Format;
 use crate::runs::results::Results;
-use crate::runs::session::{Session, Watch, lock_soon};
+use crate::runs::session::{Session, Watch};
+use crate::support::lock::lock_soon;
+use crate::support::moment::Moment;
 use crate::support::private;
 use crate::support::progress::ProgressLine;
-use crate::support::text::{naming, printable};
+use crate::support::text::printable;
 use lines::{change, line};
 use plan::{Plan, Shard};
 use summary::{ask, class_of, conclude, exit_code, has_gradebook, retire_gradebook, without_controls};
@@ -73,8 +72,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
     /// Grade clones of repositories as they were at this time, such as 2026-12-01T23:59:00+01:00
-    #[arg(long, value_name = "TIME", value_parser = DateTime::parse_from_rfc3339)]
-    as_of: Option<DateTime<FixedOffset>>,
+    #[arg(long, value_name = "TIME")]
+    as_of: Option<Moment>,
     /// Grade only part I of N of the class, to share it among N machines
     #[arg(long, value_name = "I/N", default_value = "1/1")]
     shard: Shard,
@@ -96,7 +95,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 fn batch(args: &Args) -> io::Result<ExitCode> {
     let earlier = if args.out.is_dir() { Plan::read(&args.out)? } else { Vec::new() };
     let mut given = args.roster.clone();
-    given.as_of = args.as_of.map(|time| time.to_rfc3339());
+    given.as_of = args.as_of.map(Moment::to_rfc3339);
     let remembered = Plan::remember(&given, &earlier)?;
     let options = remembered.options(&given)?;
     let roster = remembered.roster(&options)?;
@@ -105,7 +104,7 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     private::create_results(&args.out)?;
     options.check_hand_back(&args.out)?;
     options.hand_back.iter().try_for_each(|to| outside(&args.class, to, "--hand-back"))?;
-    let as_of = options.as_of.as_deref().map(DateTime::parse_from_rfc3339).transpose();
+    let as_of = options.as_of.as_deref().map(str::parse::<Moment>).transpose();
     let clones = Clones::open(&mut submissions, as_of.map_err(io::Error::other)?)?;
     clones.notes.iter().for_each(|note| println!("{}", printable(note)));
     let _alone = lock(&args.out, args.shard)?;
@@ -320,13 +319,10 @@ impl Grader {
 /// Locks the output directory, because two batches would overwrite each other's files. Shards of one class
 /// may share a directory.
 fn lock(out: &Path, shard: Shard) -> io::Result<File> {
-    let how = match shard.of {
-        1 => FlockOperation::NonBlockingLockExclusive,
-        _ => FlockOperation::NonBlockingLockShared,
-    };
-    let directory = File::open(out).map_err(|error| naming(out, error))?;
-    match lock_soon(&directory, how) {
-        Err(Errno::WOULDBLOCK) => Err(io::Error::other(format!(
+    let try_lock = if shard.of == 1 { File::try_lock } else { File::try_lock_shared };
+    let directory = fs_err::File::open(out)?.into_file();
+    match lock_soon(&directory, try_lock) {
+        Err(TryLockError::WouldBlock) => Err(io::Error::other(format!(
             "another batch writes into {}: wait for it, or give this one a directory of its own by --out",
             out.display()
         ))),

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::{fmt, fs, io};
+use std::{fmt, io};
 
+use fs_err as fs;
 use serde::{Deserialize, Serialize};
 
 use super::remembered::{ADJUSTMENTS, Remembered, is_withdrawn};
@@ -16,7 +17,7 @@ use crate::class::roster::RosterArgs;
 use crate::intake::policy::DeductedBy;
 use crate::record::stored;
 use crate::support::private;
-use crate::support::text::naming;
+use crate::support::text::error_in;
 
 /// One part of a class that is graded in several parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -232,15 +233,15 @@ impl Plan {
     /// Reads all plans in a directory, each with its path.
     pub(super) fn read(from: &Path) -> io::Result<Vec<(PathBuf, Plan)>> {
         let mut plans = Vec::new();
-        for entry in fs::read_dir(from).map_err(|error| naming(from, error))? {
+        for entry in fs::read_dir(from)? {
             let path = entry?.path();
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             if name.starts_with("shard-") && name.ends_with(".json") {
                 let text = match fs::read(&path) {
                     Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                    text => text.map_err(|error| naming(&path, error))?,
+                    text => text?,
                 };
-                let plan = serde_json::from_slice(&text).map_err(|error| naming(&path, error.into()))?;
+                let plan = serde_json::from_slice(&text).map_err(|error| error_in(&path, error))?;
                 plans.push((path, plan));
             }
         }

@@ -7,9 +7,7 @@
 //! The schema requires a score, and gives an error result 0 of 0 points. We use that if the result is not final.
 //! It then lacks the tests that were not judged, because each listed test must have passed or failed.
 
-use std::time::SystemTime;
-
-use chrono::{DateTime, Utc};
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::json::pretty;
@@ -53,7 +51,7 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
         // The runner replaces these three.
         "owner": given("OWNER", "unknown"),
         "assignment_type": given("ASSIGNMENT_TYPE", "individual"),
-        "datetime": DateTime::<Utc>::from(SystemTime::now()).format("%FT%TZ").to_string(),
+        "datetime": Timestamp::now().strftime("%FT%TZ").to_string(),
         "score": score(view.sum.points.min(view.sum.points_max)),
         "max-score": score(view.sum.points_max),
         "tests": Value::from_iter([summary].into_iter().chain(rows.map(test))),

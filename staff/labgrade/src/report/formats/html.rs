@@ -2,8 +2,14 @@
 
 use std::fmt::Write as _;
 
+use html_escape::encode_quoted_attribute as escaped;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
 use crate::report::view::{Page, StudentView, Subject};
 use crate::runs::results::{State, Status};
+
+/// The characters to encode in the relative address of a file, whose name may contain a student's.
+const NOT_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 const HEAD: &str = r#"<!DOCTYPE html>
 <html lang="en">
@@ -24,7 +30,7 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; background: #8882; padding
 pub(super) fn render(view: &StudentView) -> String {
     let mut page = HEAD.to_owned();
     let title = escaped(&view.assignment);
-    let summary = escaped(&view.summary_without_causes());
+    let summary = escaped(&view.summary_without_causes()).into_owned();
     let (first, remarks) = summary.split_once('\n').unwrap_or((&summary, ""));
     // A result that is no grade has further sentences about that.
     let (score, explanation) = first.split_once(". ").unwrap_or((first, ""));
@@ -71,8 +77,8 @@ pub(super) fn render(view: &StudentView) -> String {
         page += "</table>\n";
     }
     for test in view.rows.iter().filter(|test| !test.details().is_empty()) {
-        let (name, report) = (escaped(&test.name), escaped(&test.details()));
-        let _ = writeln!(page, "<h2>{name}</h2>\n<pre>{report}</pre>");
+        let (name, report) = (escaped(&test.name), test.details());
+        let _ = writeln!(page, "<h2>{name}</h2>\n<pre>{}</pre>", escaped(&report));
     }
     page
 }
@@ -99,28 +105,8 @@ fn failures(view: &StudentView) -> String {
     if items.is_empty() { items } else { format!("<h2>Failures</h2>\n<ul>\n{items}</ul>\n") }
 }
 
-/// The relative address of a file. Its name may contain a student's.
 fn link(name: &str) -> String {
-    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._".contains(byte);
-    name.bytes()
-        .map(|byte| if is_plain(&byte) { char::from(byte).into() } else { format!("%{byte:02X}") })
-        .collect()
-}
-
-/// Escapes a text for use in HTML, also inside a quoted attribute.
-fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped += "&amp;",
-            '<' => escaped += "&lt;",
-            '>' => escaped += "&gt;",
-            '"' => escaped += "&quot;",
-            '\'' => escaped += "&#39;",
-            _ => escaped.push(c),
-        }
-    }
-    escaped
+    utf8_percent_encode(name, NOT_IN_LINK).to_string()
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
 use super::{Limits, Sandbox, Strength, kernel, landlock, seccomp};
 use crate::support::process::{set_limit, this_program};
-use crate::support::text::naming;
+use crate::support::text::error_in;
 
 /// Run a command in a sandbox, as `grade` does; not for use by hand
 #[derive(Debug, clap::Args)]
@@ -113,7 +113,7 @@ fn close_inherited_descriptors() {
 
 /// Runs a command and returns its exit code, or 1 if a signal killed it.
 fn wait_for(mut command: Command) -> io::Result<ExitCode> {
-    let status = command.status().map_err(|error| naming(command.get_program().as_ref(), error))?;
+    let status = command.status().map_err(|error| error_in(command.get_program().as_ref(), error))?;
     Ok(ExitCode::from(status.code().map_or(1, |code| code as u8)))
 }
 
@@ -206,7 +206,7 @@ fn build_root(sandbox: &Sandbox, user_namespace: bool) -> io::Result<()> {
 }
 
 fn make_directory(path: &Path) -> io::Result<()> {
-    fs::create_dir_all(path).map_err(|error| naming(path, error))
+    fs_err::create_dir_all(path)
 }
 
 /// Shows a file or directory read-only. A symbolic link stays a link.

@@ -5,16 +5,19 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
-use chrono::{Datelike as _, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta};
+use jiff::SignedDuration;
+use jiff::civil::{Date, Time, date};
+use jiff::tz::Offset;
 use regex_lite::{Captures, Regex};
 
 use super::languages::{LANGUAGES, Language, folded, words};
 use super::zone::ZonedDue;
-use super::{Order, Time};
+use super::{CellTime, Order};
+use crate::support::moment::Moment;
 
 /// Words for parts of the day, in the form of [`folded`], with the hours that each can mean. Hour 24 begins at the
 /// midnight that ends the day.
-const PARTS_OF_DAY: [(&[&str], RangeInclusive<u32>); 6] = [
+const PARTS_OF_DAY: [(&[&str], RangeInclusive<i8>); 6] = [
     (&["am", "ap", "πμ", "上午", "午前", "오전"], 0..=11),
     (&["pm", "ip", "μμ", "下午", "午後", "오후"], 12..=23),
     (&["凌晨"], 0..=6),
@@ -43,7 +46,7 @@ static CLOCKS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
 
 /// Reads a cell whose day and month, if both are numbers, have this order. Converts a time with a time zone
 /// to that of the deadline `due`, and adds the year nearest to the deadline if the cell has none.
-pub(super) fn read(cell: &str, order: Order, due: Option<ZonedDue>) -> Option<Time> {
+pub(super) fn read(cell: &str, order: Order, due: Option<ZonedDue>) -> Option<CellTime> {
     let text = normalized(cell);
     if let Some(time) = day_number(&text) {
         return Some(time);
@@ -51,8 +54,8 @@ pub(super) fn read(cell: &str, order: Order, due: Option<ZonedDue>) -> Option<Ti
     let with_clock =
         CLOCKS.iter().find_map(|pattern| with_clock(&text, &pattern.captures(&text)?, order, due));
     with_clock.or_else(|| {
-        let (date, has_year) = Date { text: &text, order, due, has_clock: false }.read()?;
-        Some(Time { date, clock: None, moment: None, has_year })
+        let (date, has_year) = DateText { text: &text, order, due, has_clock: false }.read()?;
+        Some(CellTime { date, clock: None, moment: None, has_year })
     })
 }
 
@@ -79,23 +82,23 @@ fn normalized(cell: &str) -> String {
 }
 
 /// Reads a spreadsheet's number of days since 30 December 1899, such as `46382.4167`.
-fn day_number(text: &str) -> Option<Time> {
+fn day_number(text: &str) -> Option<CellTime> {
     static NUMBER: LazyLock<Regex> = LazyLock::new(|| regex(r"^(\d{5})(?:[.,](\d+))?$"));
     let number = NUMBER.captures(text)?;
-    let date = NaiveDate::from_ymd_opt(1899, 12, 30)? + TimeDelta::days(number[1].parse().ok()?);
+    let date = date(1899, 12, 30) + SignedDuration::from_hours(24 * number[1].parse::<i64>().ok()?);
     let Some(digits) = number.get(2).map(|it| it.as_str()) else {
-        return Some(Time { date, clock: None, moment: None, has_year: false });
+        return Some(CellTime { date, clock: None, moment: None, has_year: false });
     };
     let seconds = format!("0.{digits}").parse::<f64>().ok()? * 86_400.0;
     // 10:00 is saved as .4167, which is 10:00:03. Rounding must not make work late.
     let rounding = 43_200.0 / 10_f64.powi(digits.len().try_into().ok()?);
     let minute = (seconds / 60.0).round() * 60.0;
     let seconds = if (seconds - minute).abs() <= rounding { minute } else { seconds.round() };
-    Some(Time::at(date.and_time(NaiveTime::MIN) + TimeDelta::seconds(seconds as i64), false))
+    Some(CellTime::at(date.at(0, 0, 0, 0) + SignedDuration::from_secs(seconds as i64), false))
 }
 
 /// Reads a text in which `clock`, a match of one of [`CLOCKS`], is the time of day.
-fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedDue>) -> Option<Time> {
+fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedDue>) -> Option<CellTime> {
     let whole = clock.get(1)?;
     let (before, after) = (&text[..whole.start()], &text[whole.end()..]);
     let is_after_date = before.contains(|c: char| c.is_ascii_digit());
@@ -107,7 +110,7 @@ fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedD
         return None;
     }
     let mut rest = format!("{before} {after}");
-    let number = |group| clock.get(group).map_or(Some(0), |it| it.as_str().parse::<u32>().ok());
+    let number = |group| clock.get(group).map_or(Some(0), |it| it.as_str().parse::<i8>().ok());
     let half = words(&rest).find(is_half).map(str::to_owned);
     let written = number(2)?;
     let hour = match half.as_deref().and_then(hours_of) {
@@ -118,20 +121,21 @@ fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedD
         let at = rest.rfind(&half)?;
         rest.replace_range(at..at + half.len(), " ");
     }
-    let (date, has_year) = Date { text: &rest, order, due, has_clock: true }.read()?;
-    let time: NaiveDateTime = date.and_hms_opt(0, number(3)?, number(4)?)? + TimeDelta::hours(hour.into());
-    let Some((zone, due)) = zone.zip(due) else { return Some(Time::at(time, has_year)) };
-    let moment = due.local(time.and_local_timezone(zone).single()?);
-    Some(Time { moment: Some(moment), ..Time::at(moment.naive_local(), has_year) })
+    let (date, has_year) = DateText { text: &rest, order, due, has_clock: true }.read()?;
+    let within_hour = date.to_datetime(Time::new(0, number(3)?, number(4)?, 0).ok()?);
+    let time = within_hour.checked_add(SignedDuration::from_hours(hour.into())).ok()?;
+    let Some((zone, due)) = zone.zip(due) else { return Some(CellTime::at(time, has_year)) };
+    let moment = due.local(Moment::new(time, zone));
+    Some(CellTime { moment: Some(moment), ..CellTime::at(moment.local(), has_year) })
 }
 
 /// The hours that a word for a part of the day can mean.
-fn hours_of(word: &str) -> Option<RangeInclusive<u32>> {
+fn hours_of(word: &str) -> Option<RangeInclusive<i8>> {
     PARTS_OF_DAY.into_iter().find(|(words, _)| words.contains(&word)).map(|(_, hours)| hours)
 }
 
 /// The one of these `hours` that a clock shows as `written`. `None` for a time such as 晚上1:00, whose day is unclear.
-fn hour_among(hours: RangeInclusive<u32>, written: u32) -> Option<u32> {
+fn hour_among(hours: RangeInclusive<i8>, written: i8) -> Option<i8> {
     let meanings = match written {
         0..12 => vec![written, written + 12],
         12 => vec![0, 12, 24],
@@ -141,13 +145,14 @@ fn hour_among(hours: RangeInclusive<u32>, written: u32) -> Option<u32> {
 }
 
 /// Takes an offset from UTC, such as `Z`, `+01:00` or `GMT-5`, out of the text after the time of day.
-fn without_zone(text: &str) -> Option<(String, Option<FixedOffset>)> {
+fn without_zone(text: &str) -> Option<(String, Option<Offset>)> {
     static ZONE: LazyLock<Regex> =
         LazyLock::new(|| regex(r"(?:utc|gmt)? ?([+-])(\d{1,2})(?::?(\d{2}))?$|\b(?:utc|gmt|z)\b"));
     let Some(zone) = ZONE.captures(text) else { return Some((text.to_owned(), None)) };
     let number = |group| zone.get(group).map_or(Some(0), |it| it.as_str().parse::<i32>().ok());
     let sign = if zone.get(1).is_some_and(|sign| sign.as_str() == "-") { -1 } else { 1 };
-    let offset = FixedOffset::east_opt(sign * (number(2)? * 3600 + number(3)? * 60))?;
+    let seconds = number(2)? * 3600 + number(3)? * 60;
+    let offset = Offset::from_seconds(sign * seconds).ok().filter(|_| seconds < 86_400)?;
     Some((ZONE.replace(text, " ").into_owned(), Some(offset)))
 }
 
@@ -156,16 +161,16 @@ fn is_filler(word: &str) -> bool {
 }
 
 /// The text of a date, with what is necessary to read it.
-struct Date<'a> {
+struct DateText<'a> {
     text: &'a str,
     order: Order,
     due: Option<ZonedDue>,
     has_clock: bool,
 }
 
-impl Date<'_> {
+impl DateText<'_> {
     /// The date, and whether its year has four digits. `None` unless all languages that know its words agree.
-    fn read(&self) -> Option<(NaiveDate, bool)> {
+    fn read(&self) -> Option<(Date, bool)> {
         let words: Vec<&str> = words(self.text).filter(|word| !is_filler(word)).collect();
         let languages = if words.is_empty() { &LANGUAGES[..1] } else { &LANGUAGES[..] };
         let readings = |exactly| -> BTreeSet<_> {
@@ -180,7 +185,7 @@ impl Date<'_> {
     }
 
     /// The dates that the text may mean in a language, each with whether it falls on the weekday in the text.
-    fn readings(&self, language: &Language, words: &[&str], exactly: bool) -> Vec<(bool, (NaiveDate, bool))> {
+    fn readings(&self, language: &Language, words: &[&str], exactly: bool) -> Vec<(bool, (Date, bool))> {
         // The Spanish `mar` is a month and a weekday, so try each word as each.
         let roles = match *words {
             [] => vec![(None, None)],
@@ -198,7 +203,7 @@ impl Date<'_> {
                 language.months.numbers(it, exactly).into_iter().map(Some).collect()
             });
             for date in months.into_iter().filter_map(|month| self.with_month(month)) {
-                let weekday = date.0.weekday().number_from_sunday();
+                let weekday = date.0.weekday().to_sunday_one_offset();
                 readings.push((weekdays.as_ref().is_none_or(|named| named.contains(&weekday)), date));
             }
         }
@@ -206,7 +211,7 @@ impl Date<'_> {
     }
 
     /// The date from the numbers in the text, and from the month if that is written as a word.
-    fn with_month(&self, month: Option<u32>) -> Option<(NaiveDate, bool)> {
+    fn with_month(&self, month: Option<i8>) -> Option<(Date, bool)> {
         let mut numbers: Vec<&str> =
             self.text.split(|c: char| !c.is_ascii_digit()).filter(|it| !it.is_empty()).collect();
         let is_year_first = numbers.first()?.len() == 4 || self.order == Order::YearFirst;
@@ -217,22 +222,22 @@ impl Date<'_> {
             2 if month.is_some() || self.has_clock => None,
             _ => return None,
         };
-        let numbers = numbers.iter().map(|it| it.parse().ok()).collect::<Option<Vec<u32>>>()?;
+        let numbers = numbers.iter().map(|it| it.parse().ok()).collect::<Option<Vec<i8>>>()?;
         let (month, day) = match (month, &numbers[..]) {
             (Some(month), [day]) => (month, *day),
             (None, [day, month]) if self.order == Order::DayFirst && !is_year_first => (*month, *day),
             (None, [month, day]) => (*month, *day),
             _ => return None,
         };
-        let date = |year| NaiveDate::from_ymd_opt(year, month, day);
+        let date = |year| Date::new(year, month, day).ok();
         match year {
             Some(year) if year.len() == 4 => Some((date(year.parse().ok()?)?, true)),
-            Some(year) if year.len() == 2 => Some((date(2000 + year.parse::<i32>().ok()?)?, false)),
+            Some(year) if year.len() == 2 => Some((date(2000 + year.parse::<i16>().ok()?)?, false)),
             Some(_) => None,
             None => {
-                let due = self.due?.time.date_naive();
+                let due = self.due?.time.local().date();
                 let dates = (due.year() - 1..=due.year() + 1).filter_map(date);
-                Some((dates.min_by_key(|date| (*date - due).abs())?, false))
+                Some((dates.min_by_key(|date| date.duration_since(due).abs())?, false))
             }
         }
     }
@@ -245,7 +250,7 @@ mod tests {
     fn shown(cell: &str, order: Order) -> Option<String> {
         let due = Some(ZonedDue { time: "2026-12-26T23:59:00+01:00".parse().unwrap(), zone: None });
         let time = read(cell, order, due)?;
-        Some(time.clock.map_or(time.date.to_string(), |clock| time.date.and_time(clock).to_string()))
+        Some(time.clock.map_or(time.date.to_string(), |clock| format!("{} {clock}", time.date)))
     }
 
     /// Regression test: `maanantai` was taken for March, `p. m.` was overlooked, and most others were not read.

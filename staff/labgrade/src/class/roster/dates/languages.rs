@@ -14,8 +14,8 @@ pub(super) struct Language {
 
 /// Names in the form of [`folded`], each with its number.
 pub(super) struct Names {
-    full: Vec<(String, u32)>,
-    short: Vec<(String, u32)>,
+    full: Vec<(String, i8)>,
+    short: Vec<(String, i8)>,
 }
 
 macro_rules! languages {
@@ -50,7 +50,7 @@ pub(super) fn words(text: &str) -> impl DoubleEndedIterator<Item = &str> {
 
 impl Names {
     fn of(full: &[&[&str]], short: &[&str]) -> Names {
-        let numbered = |names: &&[&str]| -> Vec<(String, u32)> {
+        let numbered = |names: &&[&str]| -> Vec<(String, i8)> {
             // A preposition may come first, as in the Catalan `de gener`.
             let name = |name: &str| words(&folded(name)).next_back().unwrap_or_default().to_owned();
             names.iter().map(|it| name(it)).zip(1..).collect()
@@ -60,8 +60,8 @@ impl Names {
 
     /// The numbers that a word may stand for. Unless `exactly`, the word may also be the beginning of a name,
     /// such as `sept`, or a name with an ending, such as the Finnish `joulukuuta`.
-    pub(super) fn numbers(&self, word: &str, exactly: bool) -> Vec<u32> {
-        let matching = |names: &[(String, u32)], fits: &dyn Fn(&str) -> bool| -> Vec<u32> {
+    pub(super) fn numbers(&self, word: &str, exactly: bool) -> Vec<i8> {
+        let matching = |names: &[(String, i8)], fits: &dyn Fn(&str) -> bool| -> Vec<i8> {
             names.iter().filter(|(name, _)| fits(name)).map(|(_, number)| *number).collect()
         };
         let exact = [&self.full, &self.short].map(|names| matching(names, &|name| name == word)).concat();

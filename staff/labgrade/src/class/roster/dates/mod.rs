@@ -7,8 +7,9 @@ mod cell;
 mod languages;
 pub(crate) mod zone;
 
-use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
+use jiff::civil::{Date, DateTime, Time};
 
+use crate::support::moment::Moment;
 use zone::ZonedDue;
 
 /// The greatest distance of a date from the deadline, in days, if the cell does not have the whole year. A
@@ -32,12 +33,12 @@ const ORDERS: [Order; 3] = [Order::DayFirst, Order::MonthFirst, Order::YearFirst
 
 /// The contents of a cell, in the time zone of the deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Time {
-    pub(crate) date: NaiveDate,
+pub(crate) struct CellTime {
+    pub(crate) date: Date,
     /// The time of day, if the cell has one.
-    pub(crate) clock: Option<NaiveTime>,
+    pub(crate) clock: Option<Time>,
     /// The same with its offset from UTC, if the cell has one.
-    pub(crate) moment: Option<DateTime<FixedOffset>>,
+    pub(crate) moment: Option<Moment>,
     /// Whether the cell has a year of four digits.
     has_year: bool,
 }
@@ -58,12 +59,12 @@ pub(crate) enum DateError {
     )]
     OtherOrder,
     #[error("would be {0}, far from the deadline: write it as 2026-12-27 10:00, or add --date-order")]
-    Distant(NaiveDate),
+    Distant(Date),
 }
 
-impl Time {
-    fn at(time: NaiveDateTime, has_year: bool) -> Time {
-        Time { date: time.date(), clock: Some(time.time()), moment: None, has_year }
+impl CellTime {
+    fn at(time: DateTime, has_year: bool) -> CellTime {
+        CellTime { date: time.date(), clock: Some(time.time()), moment: None, has_year }
     }
 }
 
@@ -82,7 +83,7 @@ pub(crate) fn read(
     cells: &[&str],
     order: Option<Order>,
     due: Option<ZonedDue>,
-) -> Result<Vec<Time>, (usize, DateError)> {
+) -> Result<Vec<CellTime>, (usize, DateError)> {
     // The times up to the first cell that cannot be read in this order.
     let read = |order| cells.iter().map_while(|cell| cell::read(cell, order, due)).collect::<Vec<_>>();
     let mut times = read(order.unwrap_or(Order::DayFirst));
@@ -101,7 +102,9 @@ pub(crate) fn read(
         let error = if is_time(cell, due) { DateError::OtherOrder } else { DateError::Unreadable };
         return Err((times.len(), error));
     }
-    let distance = |time: &Time| due.map_or(0, |due| (time.date - due.time.date_naive()).num_days().abs());
+    let distance = |time: &CellTime| {
+        due.map_or(0, |due| time.date.duration_since(due.time.local().date()).as_hours().abs() / 24)
+    };
     match times.iter().position(|time| !time.has_year && distance(time) > DISTANCE_MAX_DAYS) {
         Some(at) => Err((at, DateError::Distant(times[at].date))),
         None => Ok(times),
