@@ -100,7 +100,7 @@ bench: ## RPCs, commits and operations per second; WHAT=peers: another benchmark
 ## For generated files
 
 generate: ## each lab's costs.toml, and the generated parts of the pages: the steps of the guides, counts, the index of the rules
-	$(RUN) labgrade -- run --save-costs $(shell git grep -hoE '^fn speed_[0-9A-Z]+' -- '*/tests/*' | cut -c4-)
+	$(RUN) raft-labs --bin cargo-lab -- run --save-costs $(shell git grep -hoE '^fn speed_[0-9A-Z]+' -- '*/tests/*' | cut -c4-)
 	$(RUN) labdocs --bin generate
 
 page: ## the page of a run and that of `cargo lab play`, from harness/timeline-page/src; needs Node.js

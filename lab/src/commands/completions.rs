@@ -46,7 +46,7 @@ pub struct NamesArgs {
 }
 
 /// Runs `cargo lab completions`. `command` is the whole command line interface.
-pub(crate) fn run(args: &Args, command: clap::Command) -> io::Result<ExitCode> {
+pub fn run(args: &Args, command: clap::Command) -> io::Result<ExitCode> {
     let mut script = Vec::new();
     // clap_complete would offer hidden commands too.
     let shown = command.get_subcommands().filter(|command| !command.is_hide_set()).cloned();

@@ -2,7 +2,7 @@
 //! [`staff`] and [`container`] pass a command to another program, and `env_vars` checks the environment.
 
 pub mod assignments;
-pub(crate) mod completions;
+pub mod completions;
 pub mod container;
 pub(crate) mod debug;
 pub mod doctor;

@@ -35,7 +35,7 @@ pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     let mut words = arguments.iter().map(|word| word.to_string_lossy()).skip_while(|word| word == "help");
     let command = words.next()?;
     let is_staffs = COMMANDS.contains(&&*command) || command == "mutants";
-    // `labgrade` also knows the students' commands, so only it can complete all of them.
+    // Only `labgrade` knows the options of the staff's commands.
     let completes = command == "completions" && cfg!(target_os = "linux") && engine::choice().is_none();
     if !is_staffs && !completes {
         return None;

@@ -7,8 +7,7 @@
 //! | `batch`, `merge` | grade a class, on one or several machines | their help |
 //! | `similarity` | lays out a class for detectors of copied code | 0, 2, 3 |
 //! | `handout` | writes the tree that students get | 0, 2 |
-//!
-//! `labgrade` also has the students' commands, which [`lab::Command`] lists.
+//! | `doctor` | says what this machine lacks for grading | its help |
 //!
 //! # Order of reading
 //!
@@ -45,26 +44,22 @@ mod runs;
 mod sandbox;
 mod support;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser};
+use clap::{CommandFactory as _, Parser, Subcommand as _};
+use lab::commands::completions;
 
 use commands::{batch, doctor, grade, handout, policy, similarity};
 use intake::unpack;
 use sandbox::isolation;
 
-/// Runs, replays, grades and measures the labs
+/// Grades the labs, and hands them out
 #[derive(Debug, clap::Parser)]
 #[command(
     name = "labgrade",
     bin_name = "cargo lab",
-    version = lab::version::OF_PROGRAM,
-    after_help = "Examples:
-  cargo lab run 2B                  the tests of a lab
-  cargo lab stress 2B               the same with 1000 seeds each, failures by cause
-  cargo lab replay basic_agree 7    one run again, recorded
-  cargo lab doctor                  what is missing here
-  cargo lab help run                more on a command"
+    version = lab::version::OF_PROGRAM
 )]
 struct Cli {
     #[command(subcommand)]
@@ -72,15 +67,24 @@ struct Cli {
 }
 
 #[derive(Debug, clap::Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "a program has one command")]
 enum Command {
-    #[command(flatten)]
-    Students(lab::Command),
     Grade(grade::Args),
     Batch(batch::Args),
     Merge(batch::merge::Args),
     Similarity(similarity::Args),
     Policy(policy::PolicyArgs),
     Handout(handout::Args),
+    Doctor(lab::commands::doctor::Args),
+    /// `cargo lab` passes this on, because only this program knows the options of the staff's commands
+    #[command(hide = true)]
+    Completions(completions::Args),
+    /// `cargo lab` with these arguments, for the tests in which a student takes a release
+    #[command(hide = true)]
+    Student {
+        #[arg(last = true)]
+        arguments: Vec<OsString>,
+    },
     #[command(hide = true)]
     Sandbox(isolation::Args),
     #[command(hide = true)]
@@ -92,21 +96,27 @@ fn main() -> ExitCode {
 }
 
 fn dispatch() -> ExitCode {
-    if let Some(done) = lab::commands::assignments::hand_over(&Vec::from_iter(std::env::args_os().skip(1))) {
-        return lab::end(done);
-    }
     lab::end(match &Cli::parse().command {
-        Command::Students(lab::Command::Doctor(_)) => doctor::run(),
-        Command::Students(command) => command.run(Cli::command()),
         Command::Grade(args) => grade::run(args),
         Command::Batch(args) => batch::run(args),
         Command::Merge(args) => batch::merge::run(args),
         Command::Similarity(args) => similarity::run(args),
         Command::Policy(args) => policy::run(args),
         Command::Handout(args) => handout::run(args),
+        Command::Doctor(_) => doctor::run(),
+        Command::Completions(args) => completions::run(args, all_commands()),
+        Command::Student { arguments } => Ok(lab::main(arguments.clone())),
         Command::Sandbox(args) => Ok(isolation::run(args)),
         Command::Unpack(args) => unpack::run(args),
     })
+}
+
+/// The commands of `cargo lab` in the staff's clone.
+fn all_commands() -> clap::Command {
+    let cli = Cli::command();
+    let staff =
+        cli.get_subcommands().filter(|command| lab::commands::staff::COMMANDS.contains(&command.get_name()));
+    lab::Command::augment_subcommands(clap::Command::new("lab")).subcommands(staff.cloned())
 }
 
 #[cfg(test)]
@@ -115,14 +125,16 @@ mod tests {
 
     /// `cargo lab` passes on the staff's commands, and runs the students' commands itself.
     #[test]
-    fn commands_are_those_of_students_and_staff() {
-        let students = <lab::Command as clap::Subcommand>::augment_subcommands(clap::Command::new("lab"));
-        let students = students.get_subcommands().filter(|it| !it.is_hide_set());
-        let students = students.map(|command| command.get_name().to_owned());
-        let all: Vec<_> = students.chain(lab::commands::staff::COMMANDS.map(str::to_owned)).collect();
-        let cli = Cli::command();
-        let own: Vec<_> =
-            cli.get_subcommands().filter(|it| !it.is_hide_set()).map(clap::Command::get_name).collect();
-        assert_eq!(own, all);
+    fn commands_are_those_of_the_staff_and_doctor() {
+        let shown = |command: clap::Command| {
+            let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
+            Vec::from_iter(shown.map(|command| command.get_name().to_owned()))
+        };
+        assert_eq!(shown(Cli::command()), [&lab::commands::staff::COMMANDS[..], &["doctor"]].concat());
+        let completed = shown(all_commands());
+        assert!(
+            ["run", "grade"].iter().all(|name| completed.iter().any(|other| other == name)),
+            "{completed:?}"
+        );
     }
 }

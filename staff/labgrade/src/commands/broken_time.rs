@@ -9,15 +9,15 @@ use nix::sys::time::TimeValLike as _;
 
 use crate::intake::broken::MISTAKES;
 use crate::intake::unpack::SubmissionSource;
-use crate::runs::results::{State, number};
-use crate::runs::session::{Session, Watch};
+use crate::runs::results::{GradeState, number};
+use crate::runs::session::{GradingSession, Watch};
 use crate::support::progress::ProgressLine;
 use crate::support::tree::Scratch;
 
 /// Plants each mistake into a correct solution, grades the result, and prints a line. `correct` is the CPU time that
 /// grading the solution has taken. Returns the longest CPU time, unless some submission could not be timed.
 pub(super) fn measure(
-    session: &mut Session,
+    session: &mut GradingSession,
     solution: &Path,
     correct: Duration,
 ) -> io::Result<Option<Duration>> {
@@ -37,10 +37,10 @@ pub(super) fn measure(
         progress.doing(&subject);
         let watch = Watch { doing: &|_| {}, done: &|_| {}, write: &|_| Ok(()) };
         let (results, cpu) = timed(|| session.grade(&SubmissionSource::at(place.path()), &watch))?;
-        let is_graded = results.state == State::Graded;
+        let is_graded = results.state == GradeState::Graded;
         let result = match results.state {
-            State::Graded => format!("{} points", number(results.points())),
-            State::Refused(_) => "refused, so its time means nothing,".to_owned(),
+            GradeState::Graded => format!("{} points", number(results.points())),
+            GradeState::Refused(_) => "refused, so its time means nothing,".to_owned(),
             _ => "no final grade".to_owned(),
         };
         let [cpu_s, correct_s] = [cpu, correct].map(|time| time.as_secs_f64());

@@ -27,17 +27,17 @@ use std::time::Instant;
 
 use super::gradescope::{AttemptLimit, shown_under_limit};
 use super::late_work::{self, HostTimes, LateRule};
-use super::options::{INCOMPLETE, Rules, see};
+use super::options::{GradingArgs, INCOMPLETE, see};
 use crate::intake::gradescope::Metadata;
 use crate::intake::policy::{Policy, Visibility};
 use crate::intake::unpack::SubmissionSource;
-use crate::report::attempts::Attempts;
+use crate::report::attempts::EarlierAttempts;
 use crate::report::folder;
 use crate::report::formats::Format;
 use crate::report::view::StudentView;
 use crate::runs::costly_rules;
-use crate::runs::results::{GradedTest, Results, State};
-use crate::runs::session::{Session, Watch};
+use crate::runs::results::{GradeState, GradedTest, Results};
+use crate::runs::session::{GradingSession, Watch};
 use crate::support::progress::ProgressLine;
 use crate::support::{private, text};
 
@@ -80,7 +80,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     late_work: late_work::Args,
     #[command(flatten)]
-    rules: Rules,
+    rules: GradingArgs,
 }
 
 /// Runs `labgrade grade`. Returns an error if grading could not begin.
@@ -88,7 +88,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let begun = Instant::now();
     let Some(submission) = &args.submission else { return args.rules.open().map(|_| ExitCode::SUCCESS) };
     let metadata = args.gradescope_metadata.as_deref().map(Metadata::read);
-    let attempts = metadata.iter().flatten().next().map(Attempts::of);
+    let attempts = metadata.iter().flatten().next().map(EarlierAttempts::of);
     let attempts_to_record = attempts.as_ref().filter(|_| args.format.contains(&Format::Gradescope));
     let write = |results: &Results| {
         folder::write(results, &args.format, &args.out)?;
@@ -137,7 +137,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if args.print_secrets {
         print_secrets(&results);
     }
-    Ok(if matches!(results.state, State::Incomplete | State::Unread(_)) {
+    Ok(if matches!(results.state, GradeState::Incomplete | GradeState::Unread(_)) {
         ExitCode::from(INCOMPLETE)
     } else {
         ExitCode::SUCCESS
@@ -160,7 +160,7 @@ fn usable_metadata(policy: &Policy, metadata: Option<io::Result<Metadata>>) -> i
 
 /// Grades a submission and prints a line for each test.
 pub(super) fn grade_and_print(
-    session: &mut Session,
+    session: &mut GradingSession,
     submission: &Path,
     with_secrets: bool,
     write: &dyn Fn(&Results) -> io::Result<()>,

@@ -1,8 +1,8 @@
 //! [`AttemptLimit`]: applies the policy's `gradescope.attempts_max` to one submission.
 
 use crate::intake::policy::Policy;
-use crate::report::attempts::Attempts;
-use crate::runs::results::{Results, State};
+use crate::report::attempts::EarlierAttempts;
+use crate::runs::results::{GradeState, Results};
 
 pub(super) struct AttemptLimit {
     /// The number of this attempt, if it gets a final result.
@@ -14,7 +14,7 @@ pub(super) struct AttemptLimit {
 
 impl AttemptLimit {
     /// `None` if the policy allows any number of attempts.
-    pub(super) fn of(policy: &Policy, earlier: &Attempts) -> Option<AttemptLimit> {
+    pub(super) fn of(policy: &Policy, earlier: &EarlierAttempts) -> Option<AttemptLimit> {
         let max = policy.gradescope?.attempts_max?;
         Some(AttemptLimit { attempt: earlier.judged + 1, max, is_estimate: earlier.is_estimate })
     }
@@ -49,7 +49,7 @@ pub(super) fn shown_under_limit(results: Results) -> Results {
         return results;
     }
     let Results { assignment, submission, release, state, notes, staff_notes, .. } = results;
-    let state = if state == State::Incomplete { State::Unfinished } else { state };
+    let state = if state == GradeState::Incomplete { GradeState::Unfinished } else { state };
     Results { release, state, notes, staff_notes, ..Results::unfinished(&assignment, &submission) }
 }
 
@@ -61,8 +61,8 @@ mod tests {
     #[test]
     fn an_attempt_that_does_not_count_shows_no_test() {
         let shows_tests = |state| !shown_under_limit(Results { state, ..example() }).tests.is_empty();
-        assert!(shows_tests(State::Graded));
-        for state in [State::Unfinished, State::Incomplete, State::Unread("damaged".into())] {
+        assert!(shows_tests(GradeState::Graded));
+        for state in [GradeState::Unfinished, GradeState::Incomplete, GradeState::Unread("damaged".into())] {
             assert!(!shows_tests(state));
         }
     }
@@ -72,8 +72,8 @@ mod tests {
         let limit = |attempt| AttemptLimit { attempt, max: 3, is_estimate: false };
         let note = |state| limit(3).apply(Results { state, ..example() }).notes.pop().unwrap();
         assert_eq!(limit(3).refusal(), None);
-        assert_eq!(note(State::Graded), "This is attempt 3 of 3.");
-        assert!(note(State::Incomplete).starts_with("This attempt does not count"));
+        assert_eq!(note(GradeState::Graded), "This is attempt 3 of 3.");
+        assert!(note(GradeState::Incomplete).starts_with("This attempt does not count"));
         assert_eq!(limit(4).refusal().unwrap(), "you have used 3 of 3 attempts");
     }
 }

@@ -10,7 +10,7 @@ use crate::runs::policy_check::Checked;
 
 /// A host that grades each submission within a limit of time. The defaults are Gradescope's.
 #[derive(Clone, Copy, Debug, clap::Args)]
-pub(crate) struct Host {
+pub(crate) struct GradingHost {
     /// The processors that the host gives to one submission
     #[arg(long, value_name = "N", default_value_t = 0.5, value_parser = positive)]
     cpus: f64,
@@ -30,7 +30,7 @@ fn positive(text: &str) -> Result<f64, &'static str> {
         .ok_or("a number above 0 is needed")
 }
 
-impl Host {
+impl GradingHost {
     /// Prints whether the policy in this file fits the host, by its last check.
     pub(crate) fn report(&self, file: &Path, policy: &Policy) -> io::Result<()> {
         let checked = Checked::read(file)?;
@@ -68,7 +68,7 @@ impl Host {
     }
 
     fn verdict(&self, cpu_s: f64) -> String {
-        let (Host { cpus, within, .. }, slower) = (self, self.slower());
+        let (GradingHost { cpus, within, .. }, slower) = (self, self.slower());
         let seconds = cpu_s * slower / cpus;
         let speed =
             if slower == 1.0 { "like these".into() } else { format!("{slower} times as slow as these") };
@@ -92,16 +92,16 @@ mod tests {
 
     #[test]
     fn more_than_half_of_the_time_gets_a_warning() {
-        let host = Host { cpus: 0.5, within: 570.0, slower: Some(1.0) };
+        let host = GradingHost { cpus: 0.5, within: 570.0, slower: Some(1.0) };
         assert!(
             host.verdict(142.0)
                 .starts_with("note: with the published seeds, a correct solution needs about 284 of")
         );
         assert!(host.verdict(143.0).starts_with("warning: "));
-        assert!(Host { slower: Some(2.0), ..host }.verdict(72.0).starts_with("warning: "));
-        assert!(Host { cpus: 1.0, ..host }.verdict(143.0).starts_with("note: "));
+        assert!(GradingHost { slower: Some(2.0), ..host }.verdict(72.0).starts_with("warning: "));
+        assert!(GradingHost { cpus: 1.0, ..host }.verdict(143.0).starts_with("note: "));
         assert!(host.verdict_on_broken(142.0).starts_with("note: "));
         assert!(host.verdict_on_broken(143.0).starts_with("warning: "));
-        assert!(Host { cpus: 8.0, ..host }.verdict_on_broken(286.0).starts_with("warning: "));
+        assert!(GradingHost { cpus: 8.0, ..host }.verdict_on_broken(286.0).starts_with("warning: "));
     }
 }

@@ -182,7 +182,7 @@ mod tests {
 
     use super::*;
     use crate::record::sum::Sum;
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
     use crate::runs::results::tests::example;
 
     const DEADLINE: &str = "[deadline]\ndue = 2026-12-01T23:59:00+01:00\npoints_per_day = 0.5\ndays_max = 2";
@@ -210,7 +210,7 @@ mod tests {
 
     /// A submission with 2 points, after the rule.
     fn graded(rule: &LateRule) -> Results {
-        rule.apply(Results { state: State::Graded, ..example() })
+        rule.apply(Results { state: GradeState::Graded, ..example() })
     }
 
     #[test]

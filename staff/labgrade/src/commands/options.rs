@@ -14,7 +14,7 @@ use lab::system::signals;
 
 use crate::intake::course;
 use crate::intake::policy::Policy;
-use crate::runs::session::Session;
+use crate::runs::session::GradingSession;
 use crate::sandbox::isolation::{self, Strength};
 use crate::support::private;
 
@@ -23,7 +23,7 @@ pub(super) const INCOMPLETE: u8 = 3;
 
 /// The rules for grading a submission or a class.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Rules {
+pub(crate) struct GradingArgs {
     /// Grade only these labs of the policy; without a policy, any labs
     #[arg(long, value_name = "LABS", value_delimiter = ',')]
     labs: Vec<String>,
@@ -64,7 +64,7 @@ impl Directories {
         Policy::read_with(file, names_of_staff(&self.course()?)?)
     }
 
-    pub(super) fn open(&self, policy: Policy) -> io::Result<Session> {
+    pub(super) fn open(&self, policy: Policy) -> io::Result<GradingSession> {
         // Without namespaces, processes in a sandbox do not die with this one.
         signals::end_at_once(isolation::end_all)?;
         let course = self.course()?;
@@ -81,7 +81,7 @@ impl Directories {
             );
         }
         let work = self.work.clone().unwrap_or_else(|| course.join("target/grade"));
-        Session::open(policy, &course, &work, self.without_namespaces)
+        GradingSession::open(policy, &course, &work, self.without_namespaces)
     }
 }
 
@@ -117,13 +117,13 @@ pub(super) fn find_course(named: Option<&Path>) -> io::Result<PathBuf> {
     course.canonicalize()
 }
 
-impl Rules {
+impl GradingArgs {
     pub(super) fn has_policy(&self) -> bool {
         self.policy.is_some()
     }
 
     /// Prepares grading. Returns an error if a correct solution fails with this policy.
-    pub(super) fn open(&self) -> io::Result<Session> {
+    pub(super) fn open(&self) -> io::Result<GradingSession> {
         let policy = read_policy(&self.directories.course()?, self.policy.as_deref(), &self.labs)?;
         let mut session = self.directories.open(policy)?;
         self.policy.iter().try_for_each(|file| session.apply_check(file))?;
@@ -131,17 +131,17 @@ impl Rules {
         Ok(session)
     }
 
-    /// Like [`open`](Rules::open), for code that may be hostile. Returns an error if the system cannot confine it,
+    /// Like [`open`](GradingArgs::open), for code that may be hostile. Returns an error if the system cannot confine it,
     /// unless the user accepts that with `--without-namespaces`.
-    pub(super) fn open_for_submissions(&self) -> io::Result<Session> {
-        if !self.directories.without_namespaces {
-            if let (Strength::Limits, why) = Strength::find(false)? {
-                return Err(io::Error::other(format!(
-                    "this system cannot keep a submission from your files and the network ({}). Allow namespaces, \
-                     or grade in the container of docs/staff/hosts.md. If you trust the code, add --without-namespaces",
-                    why.unwrap_or_default()
-                )));
-            }
+    pub(super) fn open_for_submissions(&self) -> io::Result<GradingSession> {
+        if !self.directories.without_namespaces
+            && let (Strength::Limits, why) = Strength::find(false)?
+        {
+            return Err(io::Error::other(format!(
+                "this system cannot keep a submission from your files and the network ({}). Allow namespaces, \
+                 or grade in the container of docs/staff/hosts.md. If you trust the code, add --without-namespaces",
+                why.unwrap_or_default()
+            )));
         }
         self.open()
     }

@@ -10,14 +10,14 @@ use lab::grading::policy::names_of_staff;
 
 use super::broken_time::{self, timed};
 use super::grade::grade_and_print;
-use super::host_time::Host;
+use super::host_time::GradingHost;
 use super::late_work::deducted_on_gradescope;
 use super::options::{Directories, see};
 use crate::class::deadlines::late::Deadline;
 use crate::intake::course;
 use crate::intake::policy::Policy;
 use crate::runs::policy_check::Checked;
-use crate::runs::results::{Results, State, number};
+use crate::runs::results::{GradeState, Results, number};
 use crate::support::text;
 use crate::support::tree::Scratch;
 
@@ -66,7 +66,7 @@ enum PolicyCommand {
         #[arg(long)]
         variants: bool,
         #[command(flatten)]
-        host: Host,
+        host: GradingHost,
         #[command(flatten)]
         directories: Directories,
     },
@@ -78,7 +78,7 @@ enum PolicyCommand {
         #[arg(long, hide = true)]
         for_gradescope: bool,
         #[command(flatten)]
-        host: Host,
+        host: GradingHost,
         #[command(flatten)]
         directories: Directories,
     },
@@ -205,10 +205,10 @@ fn complain(results: &Results) -> u8 {
     for test in &refused {
         println!("{}: {}: {}", results.submission, test.short_name(), test.line());
     }
-    if let State::Refused(why) | State::Unread(why) = &results.state {
+    if let GradeState::Refused(why) | GradeState::Unread(why) = &results.state {
         println!("{why}");
     }
-    if matches!(results.state, State::Incomplete | State::Unread(_)) {
+    if matches!(results.state, GradeState::Incomplete | GradeState::Unread(_)) {
         results.staff_notes.iter().for_each(|note| println!("{note}"));
         results.statics.iter().for_each(|place| println!("mutable static: {place}"));
         return 2;

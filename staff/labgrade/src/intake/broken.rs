@@ -5,29 +5,29 @@ use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 use crate::support::tree::Tree;
 
 /// A mistake that keeps a thread from ever returning.
-pub(crate) struct Mistake {
+pub(crate) struct PlantedMistake {
     /// It completes "a submission that".
     pub(crate) name: &'static str,
     statements: &'static str,
 }
 
-pub(crate) const MISTAKES: [Mistake; 4] = [
-    Mistake { name: "loops", statements: "for round in 0_u128.. { std::hint::black_box(round); }" },
-    Mistake {
+pub(crate) const MISTAKES: [PlantedMistake; 4] = [
+    PlantedMistake { name: "loops", statements: "for round in 0_u128.. { std::hint::black_box(round); }" },
+    PlantedMistake {
         name: "allocates without end",
         statements: "let mut kept = Vec::new(); loop { kept.push(std::hint::black_box(vec![1_u8; 100])); }",
     },
-    Mistake {
+    PlantedMistake {
         name: "deadlocks",
         statements: "let lock = std::sync::Mutex::new(()); let _first = lock.lock(); let _second = lock.lock();",
     },
-    Mistake {
+    PlantedMistake {
         name: "floods its output",
         statements: "for round in 0_u128.. { println!(\"round {round}\"); }",
     },
 ];
 
-impl Mistake {
+impl PlantedMistake {
     /// The solution with this mistake at the start of every RPC handler. Returns `None` if it has no handler.
     pub(crate) fn plant(&self, solution: &Tree) -> Option<Tree> {
         let planted = format!(" if std::hint::black_box(true) {{ {} }}", self.statements);
@@ -86,7 +86,7 @@ mod tests {
             );
             tree(&[("raft/src/lib.rs", &text)])
         };
-        let mistake = Mistake { name: "", statements: "loop {}" };
+        let mistake = PlantedMistake { name: "", statements: "loop {}" };
         let planted = mistake.plant(&with("")).unwrap();
         assert_eq!(planted.diff(&with(" if std::hint::black_box(true) { loop {} }")), "");
         assert!(

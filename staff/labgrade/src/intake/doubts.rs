@@ -1,4 +1,4 @@
-//! [`Doubt`]: a sign that the grader has not read all of a student's code for a crate.
+//! [`IntakeDoubt`]: a sign that the grader has not read all of a student's code for a crate.
 //!
 //! Most such signs are harmless, such as a RAR archive with a report beside the sources. So they count only if the
 //! crate passes no test. The submission is then not read, and gets no zero.
@@ -10,7 +10,7 @@ use lab::starter::Files;
 use super::modules;
 use super::unpack::SubmittedFile;
 
-pub(crate) struct Doubt {
+pub(crate) struct IntakeDoubt {
     pub(crate) package: Package,
     /// The student and the staff read it.
     pub(crate) why: String,
@@ -22,14 +22,14 @@ pub(super) fn about(
     found: &[SubmittedFile],
     taken: &Files,
     starter: &Files,
-) -> Option<Doubt> {
+) -> Option<IntakeDoubt> {
     let of_crate = |needed: Package| match taken.contains_key(needed.library()) {
         true => damaged_module(needed, taken, starter)
             .or_else(|| unused_loose_file(needed, found, taken, starter)),
         false => misplaced_file(needed, found),
     };
     let why = unread_file(found).or_else(|| package.builds_on().chain([package]).find_map(of_crate))?;
-    Some(Doubt { package, why })
+    Some(IntakeDoubt { package, why })
 }
 
 /// A damaged archive, for example, which may have the code.

@@ -61,13 +61,13 @@ pub(crate) struct SubmissionSource {
     /// The name under which the results are stored.
     pub(crate) name: String,
     /// Directories, archives and files.
-    pub(crate) parts: Vec<Part>,
+    pub(crate) parts: Vec<SubmittedPart>,
     /// The time of the last commit, in a clone.
     pub(crate) committed: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Part {
+pub(crate) struct SubmittedPart {
     pub(crate) path: PathBuf,
     /// The student's own name for the file.
     pub(crate) called: String,
@@ -87,7 +87,7 @@ impl SubmissionSource {
     /// A submission that consists of one file or directory.
     pub(crate) fn at(path: &Path) -> SubmissionSource {
         let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
-        let parts = vec![Part { path: path.to_owned(), called: name.clone() }];
+        let parts = vec![SubmittedPart { path: path.to_owned(), called: name.clone() }];
         SubmissionSource { name, parts, committed: None }
     }
 }
@@ -103,14 +103,14 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         set_limit(resource, limit, limit.saturating_add(5))?;
     }
     let parts = args.from.iter().cloned().zip(args.called.iter().cloned());
-    let parts: Vec<_> = parts.map(|(path, called)| Part { path, called }).collect();
+    let parts: Vec<_> = parts.map(|(path, called)| SubmittedPart { path, called }).collect();
     serde_json::to_writer(io::stdout().lock(), &read(&parts))?;
     Ok(ExitCode::SUCCESS)
 }
 
 /// Runs [`read`] in a separate process. Returns an error if the grader cannot start it or the process was
 /// killed.
-pub(super) fn read_apart(parts: &[Part]) -> io::Result<Result<Vec<SubmittedFile>, Refusal>> {
+pub(super) fn read_apart(parts: &[SubmittedPart]) -> io::Result<Result<Vec<SubmittedFile>, Refusal>> {
     let mut program = this_program();
     program.arg("unpack").args(parts.iter().map(|part| format!("--called={}", part.called)));
     program.arg("--").args(parts.iter().map(|part| &part.path));
@@ -130,7 +130,7 @@ pub(super) fn read_apart(parts: &[Part]) -> io::Result<Result<Vec<SubmittedFile>
 }
 
 /// Reads all files in the parts of a submission, as if the parts were in one directory.
-pub(crate) fn read(parts: &[Part]) -> Result<Vec<SubmittedFile>, Refusal> {
+pub(crate) fn read(parts: &[SubmittedPart]) -> Result<Vec<SubmittedFile>, Refusal> {
     let mut all = Unpacked { files: Vec::new(), texts: [0; 2] };
     for part in parts {
         let unreadable = |error: io::Error| Refusal::Unreadable(format!("{}: {error}", part.path.display()));

@@ -5,15 +5,15 @@ use crate::runs::results::Results;
 
 /// The contents of `grade.json`. The sum is for its readers: the grader computes it again from the results.
 #[derive(serde::Serialize)]
-pub(crate) struct Record<'a> {
+pub(crate) struct GradeJson<'a> {
     #[serde(flatten)]
     sum: Sum,
     #[serde(flatten)]
     results: &'a Results,
 }
 
-impl Record<'_> {
-    pub(crate) fn of(results: &Results) -> Record<'_> {
-        Record { sum: Sum::of(results), results }
+impl GradeJson<'_> {
+    pub(crate) fn of(results: &Results) -> GradeJson<'_> {
+        GradeJson { sum: Sum::of(results), results }
     }
 }

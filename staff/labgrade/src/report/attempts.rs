@@ -1,4 +1,4 @@
-//! [`Attempts`]: a student's judged attempts on Gradescope, and the score that stays if the present one gets none.
+//! [`EarlierAttempts`]: a student's judged attempts on Gradescope, and the score that stays if the present one gets none.
 //!
 //! Gradescope counts the last submission, and requires a score for it. It may give the grader the results of only the
 //! latest earlier submission. So each `results.json` hands a [`Ledger`] on to the next attempt, in its `extra_data`.
@@ -40,7 +40,7 @@ struct LastJudged {
 }
 
 #[derive(Default)]
-pub(crate) struct Attempts {
+pub(crate) struct EarlierAttempts {
     /// The number of earlier attempts with a final result. Where the metadata leaves a doubt, it is too high, because a
     /// student can cause that doubt by uploading twice in a row.
     pub(crate) judged: u32,
@@ -49,9 +49,9 @@ pub(crate) struct Attempts {
     last: Option<LastJudged>,
 }
 
-impl Attempts {
-    pub(crate) fn of(metadata: &Metadata) -> Attempts {
-        let mut attempts = Attempts::default();
+impl EarlierAttempts {
+    pub(crate) fn of(metadata: &Metadata) -> EarlierAttempts {
+        let mut attempts = EarlierAttempts::default();
         metadata.earlier().into_iter().for_each(|submission| attempts.add(submission));
         attempts
     }
@@ -131,13 +131,13 @@ mod tests {
     use super::*;
     use crate::report::folder;
     use crate::report::formats::Format;
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
     use crate::runs::results::tests::example;
 
     /// The attempts before one on 20 November.
-    fn after(earlier: &[Value]) -> Attempts {
+    fn after(earlier: &[Value]) -> EarlierAttempts {
         let metadata = json!({"created_at": "2026-11-20T12:00:00-08:00", "previous_submissions": earlier});
-        Attempts::of(&serde_json::from_value(metadata).unwrap())
+        EarlierAttempts::of(&serde_json::from_value(metadata).unwrap())
     }
 
     /// An entry of the metadata for this day of November.
@@ -147,7 +147,7 @@ mod tests {
     }
 
     /// The `results.json` of an attempt in this state.
-    fn attempt(state: State, earlier: &[Value]) -> Value {
+    fn attempt(state: GradeState, earlier: &[Value]) -> Value {
         let out = tempfile::tempdir().unwrap();
         for results in [Results::unfinished("", "amy"), Results { state, ..example() }] {
             folder::write(&results, &[Format::Gradescope], out.path()).unwrap();
@@ -160,14 +160,14 @@ mod tests {
     fn only_a_final_result_replaces_a_score() {
         let earlier = json!({"score": 7.5, "output": "well done", "stdout_visibility": "visible"});
         let earlier = [entry(1, &earlier)];
-        for state in [State::Unfinished, State::Incomplete, State::Unread("damaged".into())] {
+        for state in [GradeState::Unfinished, GradeState::Incomplete, GradeState::Unread("damaged".into())] {
             let kept = attempt(state, &earlier);
             assert_eq!((&kept["score"], &kept["stdout_visibility"]), (&json!(7.5), &json!("hidden")));
             let output = kept["output"].as_str().unwrap();
             assert!(output.starts_with(KEPT), "{output}");
             assert!(output.ends_with("attempt of 2026-11-01 12:00:00 -08:00.\nwell done"), "{output}");
         }
-        for state in [State::Graded, State::Refused("unsafe".into())] {
+        for state in [GradeState::Graded, GradeState::Refused("unsafe".into())] {
             let [second, first] = [attempt(state.clone(), &earlier), attempt(state, &[])];
             assert_eq!((&second["score"], &second["output"]), (&first["score"], &first["output"]));
         }
@@ -183,17 +183,19 @@ mod tests {
             entry(1, &json!({"score": 8.0})),
         ];
         assert_eq!(
-            (after(&earlier).judged, &attempt(State::Incomplete, &earlier)["score"]),
+            (after(&earlier).judged, &attempt(GradeState::Incomplete, &earlier)["score"]),
             (2, &json!(2.0))
         );
     }
 
     #[test]
     fn attempts_without_a_verdict_cost_nothing_even_if_only_the_latest_has_its_results() {
-        let unread = || State::Unread("damaged".into());
+        let unread = || GradeState::Unread("damaged".into());
         for has_all_results in [true, false] {
             let (mut earlier, mut seen) = (Vec::new(), Vec::new());
-            for state in [unread(), State::Graded, State::Graded, State::Incomplete, unread(), unread()] {
+            for state in
+                [unread(), GradeState::Graded, GradeState::Graded, GradeState::Incomplete, unread(), unread()]
+            {
                 let results = attempt(state, &earlier);
                 if let Some(before) = earlier.last_mut().filter(|_| !has_all_results) {
                     before["results"] = Value::Null;
@@ -202,7 +204,7 @@ mod tests {
                 seen.push((after(&earlier).judged, results["score"].as_f64().unwrap()));
             }
             assert_eq!(seen, [(0, 0.0), (1, 2.0), (2, 2.0), (2, 2.0), (2, 2.0), (2, 2.0)]);
-            let (last, judged) = (&earlier[5]["results"], attempt(State::Graded, &[]));
+            let (last, judged) = (&earlier[5]["results"], attempt(GradeState::Graded, &[]));
             let output = last["output"].as_str().unwrap();
             assert_eq!((output.matches(KEPT).count(), &last["tests"]), (1, &judged["tests"]));
             assert!(output.contains("attempt of 2026-11-03"), "{output}");
@@ -219,10 +221,10 @@ mod tests {
         };
         let earlier = Vec::from_iter((1..).zip(scores).map(bare));
         assert_eq!(
-            (after(&earlier).judged, &attempt(State::Incomplete, &earlier)["score"]),
+            (after(&earlier).judged, &attempt(GradeState::Incomplete, &earlier)["score"]),
             (6, &json!(5.0))
         );
-        assert_eq!(attempt(State::Incomplete, &earlier)["tests"][0]["visibility"], "after_published");
+        assert_eq!(attempt(GradeState::Incomplete, &earlier)["tests"][0]["visibility"], "after_published");
     }
 
     /// Gradescope gives the results of only the latest attempt, and has none while that one runs.
@@ -235,7 +237,7 @@ mod tests {
             };
             let mut earlier = Vec::from_iter((1..=11).map(|day| bare(day, day == 4)));
             assert_eq!((after(&earlier).judged, after(&earlier).is_estimate), (10, true));
-            let next = attempt(State::Graded, &earlier);
+            let next = attempt(GradeState::Graded, &earlier);
             earlier.push(entry(12, &next));
             assert_eq!(after(&earlier).judged, 11);
         }
@@ -250,7 +252,7 @@ mod tests {
                 "assignment": {"due_date": due}, "users": null,
             });
             let metadata = serde_json::from_value(metadata).unwrap();
-            assert!(Attempts::of(&metadata).has_score());
+            assert!(EarlierAttempts::of(&metadata).has_score());
             assert_eq!(metadata.due().is_ok(), is_readable);
         }
     }

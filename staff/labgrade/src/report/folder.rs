@@ -9,7 +9,7 @@ use fs_err as fs;
 use lab::system::files::digest;
 
 use super::formats::{self, Format};
-use crate::runs::results::{Results, State};
+use crate::runs::results::{GradeState, Results};
 use crate::support::private;
 use crate::support::text::printable;
 
@@ -38,7 +38,7 @@ pub(crate) fn write_as(results: &Results, formats: &[Format], out: &Path, prefix
             // Without a digest, the file counts as edited.
             folder.written.entry(name).or_default();
             all.push(format);
-        } else if results.state != State::Unfinished {
+        } else if results.state != GradeState::Unfinished {
             folder.tell(&name, "may be stale. It is not known as the grader's file, so it was not renewed");
         }
     }

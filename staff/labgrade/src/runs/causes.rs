@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use lab::outcome::violation_summary::ViolationSummary;
 
-use super::results::{ExampleRun, Results, Status};
+use super::results::{ExampleRun, Results, TestStatus};
 
 /// The number of causes that get a report. More would not be read.
 const REPORTS_MAX: usize = 12;
@@ -18,14 +18,17 @@ const PACKED_MAX: usize = 3 << 20;
 const UNWRITTEN: &str = "not yet implemented";
 
 /// A packed event log, or the reason why there is none.
-pub(crate) type Log = Result<String, String>;
+pub(crate) type PackedLog = Result<String, String>;
 
 impl Results {
     /// One violation of each cause that costs points, with the position of its test, in the order of the tests.
     /// If there is a choice, it is one that the student may see and that no other violation precedes.
     pub(crate) fn examples(&self) -> Vec<(usize, &ViolationSummary)> {
         let all = || {
-            self.tests.iter().enumerate().flat_map(|(at, test)| test.breaches.iter().map(move |it| (at, it)))
+            self.tests
+                .iter()
+                .enumerate()
+                .flat_map(|(at, test)| test.violations.iter().map(move |it| (at, it)))
         };
         let rank = |(at, violation): (usize, &ViolationSummary)| {
             (self.tests[at].visibility, !self.is_published(violation.example.seed), violation.after.len(), at)
@@ -38,7 +41,7 @@ impl Results {
         let costs = |key: &&str| {
             all()
                 .filter(|(_, violation)| violation.key == *key)
-                .any(|(at, _)| self.tests[at].status == Status::Passed || self.tests[at].failed_by(key))
+                .any(|(at, _)| self.tests[at].status == TestStatus::Passed || self.tests[at].failed_by(key))
         };
         let mut examples = Vec::from_iter(best.into_iter().filter(|(key, _)| costs(key)).map(|(_, it)| it));
         examples.sort_by_key(|example| rank(*example));
@@ -50,7 +53,7 @@ impl Results {
     /// both for an example. The report is empty unless the run was repeated.
     pub(super) fn choose_causes(
         &mut self,
-        mut evidence: impl FnMut(usize, &ViolationSummary) -> (String, Log),
+        mut evidence: impl FnMut(usize, &ViolationSummary) -> (String, PackedLog),
     ) {
         let (mut causes, mut pages, mut packed) = (Vec::new(), 0, 0);
         for (place, violation) in self.examples() {
@@ -71,7 +74,7 @@ impl Results {
             log.iter().for_each(|log| (pages, packed) = (pages + 1, packed + log.len()));
             causes.push(ExampleRun {
                 test: test.name.clone(),
-                breach: violation.clone(),
+                violation: violation.clone(),
                 report,
                 log,
                 why_no_page,
@@ -92,12 +95,12 @@ impl Results {
                 .is_some_and(|page| page.is_same)
         };
         let is_located = |cause: &ExampleRun| {
-            let ExampleRun { test, breach, .. } = cause;
+            let ExampleRun { test, violation, .. } = cause;
             let Some(test) = self.tests.iter().find(|known| known.name == *test) else { return false };
             // A `todo!()` has a certain location, but must not displace a mistake in the code that is written.
-            let may_lead = breach.after.is_empty() && !breach.example.headline.contains(UNWRITTEN);
-            let is_certain = test.locations.get(&breach.key).is_some_and(|location| location.is_certain);
-            may_lead && is_certain && self.is_public(test, breach)
+            let may_lead = violation.after.is_empty() && !violation.example.headline.contains(UNWRITTEN);
+            let is_certain = test.locations.get(&violation.key).is_some_and(|location| location.is_certain);
+            may_lead && is_certain && self.is_public(test, violation)
         };
         let causes = || self.causes.iter();
         if let Some(clearest) =
@@ -112,7 +115,7 @@ impl Results {
         let earlier = std::mem::take(&mut self.causes);
         let names = Vec::from_iter(self.tests.iter().map(|test| test.name.clone()));
         let known = |test: &str, violation: &ViolationSummary| {
-            earlier.iter().find(|cause| cause.test == test && cause.breach == *violation)
+            earlier.iter().find(|cause| cause.test == test && cause.violation == *violation)
         };
         self.choose_causes(|place, violation| {
             let cause = known(&names[place], violation).cloned();
@@ -121,7 +124,7 @@ impl Results {
         });
         for cause in &mut self.causes {
             cause.counterexample =
-                known(&cause.test, &cause.breach).and_then(|known| known.counterexample.clone());
+                known(&cause.test, &cause.violation).and_then(|known| known.counterexample.clone());
         }
         self.lead_with_clearest();
     }

@@ -38,7 +38,7 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
 fn spared_rule(test: &GradedTest) -> Option<&'static str> {
     let own_rules = own_rules(test.short_name());
     let mut cause = None;
-    for violation in &test.breaches {
+    for violation in &test.violations {
         let name = violation.example.rule.as_ref().filter(|name| !own_rules.contains(name))?;
         let rule = rules::named(name).filter(|rule| rules::is_tolerable(rule))?;
         if test.failed_by(&violation.key) {
@@ -66,7 +66,7 @@ mod tests {
         };
         let test = |name, broken: &[&str]| GradedTest {
             cause: broken.first().map(|rule| (*rule).to_owned()),
-            breaches: broken.iter().map(violation).collect(),
+            violations: broken.iter().map(violation).collect(),
             ..GradedTest::waiting(name, "2B".parse().unwrap(), Visibility::Visible, 1.0, 1)
         };
         notes(&Results {

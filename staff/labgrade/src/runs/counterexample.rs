@@ -13,7 +13,7 @@ use suite_protocol::counterexample::{Counterexample, LOG_MAX, USUAL_WALKS, WALKS
 
 use super::evidence::{Evidence, unpacked};
 use super::results::{CounterexampleLog, GradedCounterexample, Results};
-use super::session::{Session, Watch};
+use super::session::{GradingSession, Watch};
 use crate::support::text::{printable_lines, shortened};
 
 /// The limit of real time for the search. Most take a few seconds.
@@ -27,7 +27,7 @@ const LENGTH_MAX: usize = 4000;
 /// Adds a counterexample to complete `results`, if the search finds one in time. Returns an error only if the results
 /// cannot be written.
 pub(super) fn add(
-    session: &Session,
+    session: &GradingSession,
     evidence: &Evidence<'_>,
     results: &mut Results,
     watch: &Watch<'_>,
@@ -41,7 +41,7 @@ pub(super) fn add(
     let mut instructions = session.policy.instructions_of_replay(&[]).with(WALKS, USUAL_WALKS);
     (instructions.order.report, instructions.order.attaches_log) = (Report::Full, true);
     let cause = &mut results.causes[cause];
-    let (test, seed) = (&cause.test, cause.breach.example.seed);
+    let (test, seed) = (&cause.test, cause.violation.example.seed);
     let search =
         |sources: &Path| session.run(suite, test, &[seed], &instructions, Some(sources), Some(until));
     match evidence.with_sources(suite, search) {
@@ -56,12 +56,12 @@ pub(super) fn add(
 }
 
 /// The positions of the first cause that can have a counterexample, and of its test.
-fn first_cause(session: &Session, results: &Results) -> Option<(usize, usize)> {
+fn first_cause(session: &GradingSession, results: &Results) -> Option<(usize, usize)> {
     results.causes.iter().enumerate().find_map(|(position, cause)| {
         let (place, test) = results.tests.iter().enumerate().find(|(_, test)| test.name == cause.test)?;
         // A saved counterexample runs with all rules, so it would stop at one that this run had broken before.
-        let is_first_of_run = cause.breach.after.is_empty();
-        (is_first_of_run && session.has_scenarios(test) && results.is_public(test, &cause.breach))
+        let is_first_of_run = cause.violation.after.is_empty();
+        (is_first_of_run && session.has_scenarios(test) && results.is_public(test, &cause.violation))
             .then_some((position, place))
     })
 }

@@ -20,7 +20,7 @@ use lab::starter::student_files::is_student_file;
 use suite_protocol::{Preflight, Report};
 
 use super::results::{GradedTest, Results, ViolationLocation};
-use super::session::Session;
+use super::session::GradingSession;
 use super::trial;
 use crate::intake::policy::Visibility;
 use crate::sandbox::isolation;
@@ -36,7 +36,7 @@ const UNPACKED_MAX: u64 = 64 << 20;
 const NO_LOG: &str = "its run left no record, or one that is too large for a grade";
 
 pub(crate) struct Evidence<'a> {
-    session: &'a Session,
+    session: &'a GradingSession,
     handed_in: &'a Tree,
     /// Each suite with the positions of its tests in the results.
     suites: &'a [(BuiltSuite, Vec<usize>)],
@@ -48,7 +48,7 @@ pub(crate) struct Evidence<'a> {
 
 impl<'a> Evidence<'a> {
     pub(crate) fn new(
-        session: &'a Session,
+        session: &'a GradingSession,
         handed_in: &'a Tree,
         suites: &'a [(BuiltSuite, Vec<usize>)],
     ) -> Self {
@@ -65,7 +65,7 @@ impl<'a> Evidence<'a> {
                 && test.locations.get(&violation.key).is_none_or(|place| !is_student_file(&place.at))
         };
         let secret = results.tests.iter().enumerate().filter_map(|(place, test)| {
-            Some((place, test.breaches.iter().find(|violation| lacks_location(test, violation))?))
+            Some((place, test.violations.iter().find(|violation| lacks_location(test, violation))?))
         });
         for (place, violation) in results.examples().into_iter().chain(secret) {
             let (test, key) = (&results.tests[place], (place, violation.key.clone()));
@@ -162,7 +162,7 @@ impl<'a> Evidence<'a> {
         for ((place, key), run) in &mut self.repeated {
             let Ok(run) = run else { continue };
             // The graded run may have been stopped early, with less than the limit that its cause should name.
-            let of_key = results.tests[*place].breaches.iter_mut().find(|violation| violation.key == *key);
+            let of_key = results.tests[*place].violations.iter_mut().find(|violation| violation.key == *key);
             of_key
                 .into_iter()
                 .for_each(|violation| violation.example.headline = trial::headline(run.violation.headline()));

@@ -12,7 +12,7 @@ use std::time::Duration;
 use lab::engine::protocol::{self, Answer, Instructions};
 use lab::engine::suite::{LIST_ARGUMENTS, listed_tests, test_arguments};
 
-use crate::sandbox::isolation::{self, Ended, Sandbox, Strength};
+use crate::sandbox::isolation::{self, Sandbox, SandboxExit, Strength};
 
 /// A sandbox in which `user` can run this suite, and read nothing else.
 pub(super) fn sandbox_for(suite: &Path, user: u32, strength: Strength) -> Sandbox {
@@ -45,7 +45,7 @@ pub(super) fn try_seeds(
     seeds: &[u64],
     instructions: &Instructions,
     limit: Duration,
-) -> io::Result<(Answer, Ended)> {
+) -> io::Result<(Answer, SandboxExit)> {
     sandbox.command.extend(test_arguments(test).map(str::to_owned));
     sandbox.environment.extend(instructions.environment().map(|(name, value)| (name.to_owned(), value)));
     let (request, (ours, theirs)) = (instructions.request(seeds)?, UnixStream::pair()?);

@@ -13,7 +13,7 @@ use lab::course::labs::Lab;
 use lab::system::files::{read_text, write_whole};
 use serde::{Deserialize, Serialize};
 
-use super::results::{Results, Status};
+use super::results::{Results, TestStatus};
 use crate::intake::policy::Policy;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -64,9 +64,9 @@ impl Checked {
     pub(crate) fn add(&mut self, lab: Lab, graded_with: String, policy: &Policy, results: &Results) {
         let of_lab = || results.tests.iter().filter(|test| test.lab == lab);
         // If the solution does not compile, no test has run.
-        let failed =
-            of_lab().any(|test| test.known > 0 && test.status != Status::NotJudged && !test.is_flawless());
-        if !failed && of_lab().any(|test| test.status != Status::Passed) {
+        let failed = of_lab()
+            .any(|test| test.known > 0 && test.status != TestStatus::NotJudged && !test.is_flawless());
+        if !failed && of_lab().any(|test| test.status != TestStatus::Passed) {
             return;
         }
         let check = self.0.entry(lab).or_default();
@@ -128,11 +128,11 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let policy = place.path().join("policy.toml");
         let lab: Lab = "2B".parse().unwrap();
-        let solution = |name: &str, status: Status, known| {
+        let solution = |name: &str, status: TestStatus, known| {
             let mut results = example();
             results.submission = name.to_owned();
             for test in &mut results.tests {
-                (test.status, test.known) = (Status::Passed, 30);
+                (test.status, test.known) = (TestStatus::Passed, 30);
             }
             (results.tests[1].status, results.tests[1].known) = (status, known);
             results
@@ -148,15 +148,15 @@ mod tests {
         };
         assert_eq!(known("a"), "unknown");
         // Neither of these results is a verdict on a seed.
-        add("a", &solution("one", Status::NotJudged, 3));
-        add("a", &solution("one", Status::Failed, 0));
+        add("a", &solution("one", TestStatus::NotJudged, 3));
+        add("a", &solution("one", TestStatus::Failed, 0));
         assert_eq!(known("a"), "unknown");
-        add("a", &solution("one", Status::Passed, 30));
+        add("a", &solution("one", TestStatus::Passed, 30));
         assert_eq!((known("a").as_str(), known("b").as_str()), ("failing: ", "unknown"));
-        add("a", &solution("two", Status::Failed, 7));
-        add("a", &solution("one", Status::Passed, 30));
+        add("a", &solution("two", TestStatus::Failed, 7));
+        add("a", &solution("one", TestStatus::Passed, 30));
         assert_eq!(known("a"), "failing: two", "one that passes makes no good of another that fails");
-        add("a", &solution("two", Status::Passed, 30));
+        add("a", &solution("two", TestStatus::Passed, 30));
         assert_eq!(known("a"), "failing: ");
         let is_timed = |labs: &[&str], more_seeds| {
             let mut other = Policy::default();
@@ -165,7 +165,7 @@ mod tests {
             Checked::read(&policy).unwrap().cpu_s(&other).is_some()
         };
         assert!(is_timed(&["2B"], 0) && !is_timed(&["2B"], 1) && !is_timed(&["2A", "2B"], 0));
-        add("b", &solution("one", Status::Failed, 7));
+        add("b", &solution("one", TestStatus::Failed, 7));
         assert_eq!((known("a").as_str(), known("b").as_str()), ("unknown", "failing: one"));
         std::fs::write(place.path().join("policy.checked"), "{").unwrap();
         let error = Checked::read(&policy).unwrap_err().to_string();

@@ -7,9 +7,9 @@ use std::time::Duration;
 use suite_protocol::Preflight;
 
 use super::evidence::Evidence;
-use super::results::{GradedTest, Results, Status};
-use super::session::{Session, Watch};
-use super::trial::Trial;
+use super::results::{GradedTest, Results, TestStatus};
+use super::session::{GradingSession, Watch};
+use super::trial::TestInProgress;
 use crate::intake::policy::Visibility;
 use crate::sandbox::sandboxed_build::BuiltSuite;
 
@@ -22,12 +22,12 @@ const RESERVE: Duration = Duration::from_secs(5);
 struct Open<'a> {
     place: usize,
     suite: &'a BuiltSuite,
-    trial: Trial,
+    trial: TestInProgress,
 }
 
 /// The seeds to try next.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Batch {
+enum NextSeeds {
     UpTo(usize),
     /// One seed, because the last test had a runaway run. This one may end its test too, and waste the runs beside it.
     LikelyRunaway,
@@ -36,7 +36,7 @@ enum Batch {
 /// Judges the tests that have a suite, and adds the evidence for their failures. `suites` has each suite with the
 /// positions of its tests in the results.
 pub(super) fn judge(
-    session: &Session,
+    session: &GradingSession,
     suites: &[(BuiltSuite, Vec<usize>)],
     evidence: &mut Evidence<'_>,
     results: &mut Results,
@@ -47,10 +47,10 @@ pub(super) fn judge(
     for (suite, place) in suites.iter().flat_map(|(suite, places)| places.iter().map(move |it| (suite, *it)))
     {
         let test = &mut results.tests[place];
-        let trial = Trial::new(session.policy.batches_of(&test.name), published);
+        let trial = TestInProgress::new(session.policy.batches_of(&test.name), published);
         let mut one = Open { place, suite, trial };
         while one.trial.lacks_required_seeds() && !session.is_over(Duration::ZERO) {
-            let batch = if expects_runaway { Batch::LikelyRunaway } else { Batch::UpTo(usize::MAX) };
+            let batch = if expects_runaway { NextSeeds::LikelyRunaway } else { NextSeeds::UpTo(usize::MAX) };
             one.advance(session, test, batch, Duration::ZERO, watch)?;
             expects_runaway = one.trial.has_runaway;
         }
@@ -63,7 +63,7 @@ pub(super) fn judge(
         for mut one in std::mem::take(&mut open) {
             let test = &mut results.tests[one.place];
             if !session.is_over(RESERVE) {
-                one.advance(session, test, Batch::UpTo(round), RESERVE, watch)?;
+                one.advance(session, test, NextSeeds::UpTo(round), RESERVE, watch)?;
             }
             open.extend(one.conclude_if_over(session, test, watch));
         }
@@ -78,9 +78,9 @@ impl Open<'_> {
     /// Tries some seeds, until only `reserve` is left of the submission's time.
     fn advance(
         &mut self,
-        session: &Session,
+        session: &GradingSession,
         test: &mut GradedTest,
-        batch: Batch,
+        batch: NextSeeds,
         reserve: Duration,
         watch: &Watch<'_>,
     ) -> io::Result<()> {
@@ -97,9 +97,11 @@ impl Open<'_> {
         // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
         let needs_preflight = !self.trial.has_passed_a_run();
         match batch {
-            Batch::UpTo(seeds_max) => self.trial.advance(seeds_max, |seeds| run(seeds, needs_preflight))?,
+            NextSeeds::UpTo(seeds_max) => {
+                self.trial.advance(seeds_max, |seeds| run(seeds, needs_preflight))?
+            }
             // The preflight would meet the same mistake, and cost more than the run. It cannot save a run that fails.
-            Batch::LikelyRunaway => self.trial.advance(1, |seeds| match run(seeds, false)? {
+            NextSeeds::LikelyRunaway => self.trial.advance(1, |seeds| match run(seeds, false)? {
                 attempt if attempt.has_failure() || !needs_preflight => Ok(attempt),
                 _ => run(seeds, true),
             })?,
@@ -109,7 +111,12 @@ impl Open<'_> {
     }
 
     /// Gives the test its verdict if it can have no further run. Otherwise returns it.
-    fn conclude_if_over(self, session: &Session, test: &mut GradedTest, watch: &Watch<'_>) -> Option<Self> {
+    fn conclude_if_over(
+        self,
+        session: &GradingSession,
+        test: &mut GradedTest,
+        watch: &Watch<'_>,
+    ) -> Option<Self> {
         if !self.trial.is_over() && !session.is_over(RESERVE) {
             return Some(self);
         }
@@ -121,7 +128,7 @@ impl Open<'_> {
 
 /// Says how many seeds were tried, if some tests have passed without all of theirs.
 fn note_lost_seeds(results: &mut Results) {
-    let passed = || results.tests.iter().filter(|test| test.status == Status::Passed);
+    let passed = || results.tests.iter().filter(|test| test.status == TestStatus::Passed);
     if let Some(least) = passed().filter(|test| test.known < test.wanted).min_by_key(|test| test.known) {
         let note = format!(
             "The time was too short for all {} seeds. Each test that passed had at least {}, among them all \

@@ -1,4 +1,4 @@
-//! [`Trial`]: runs a test in the [batches](lab::engine::batches) of its policy, and stores its
+//! [`TestInProgress`]: runs a test in the [batches](lab::engine::batches) of its policy, and stores its
 //! [outcome](lab::outcome::tally).
 //!
 //! Inconclusive runs are tried again, up to twice. If some stay inconclusive and no run has failed, the test is
@@ -17,7 +17,7 @@ use lab::outcome::run::{FinishedRun, RunResult};
 use lab::outcome::tally::{Outcome, Tally};
 use lab::outcome::violation_summary::ViolationSummary;
 
-use super::results::{GradedTest, NOT_RUNNABLE, Status, ViolationLocation};
+use super::results::{GradedTest, NOT_RUNNABLE, TestStatus, ViolationLocation};
 use crate::intake::policy::Published;
 use crate::support::text::shortened;
 
@@ -26,14 +26,14 @@ pub(crate) const REPORT_MAX: usize = 8 << 10;
 const HEADLINE_MAX: usize = 200;
 
 /// The runs of one process of a suite.
-pub(crate) struct Attempt {
+pub(crate) struct SuiteRuns {
     pub(super) answer: Answer,
     pub(crate) cpu: Duration,
     /// Whether the time for the submission ended first. Runs without a result are then not tried again.
     pub(super) is_cut_short: bool,
 }
 
-impl Attempt {
+impl SuiteRuns {
     pub(super) fn has_failure(&self) -> bool {
         self.answer.runs.values().any(|run| run.result == RunResult::Failed)
     }
@@ -54,7 +54,7 @@ impl Attempt {
 }
 
 /// A test while it is being judged.
-pub(crate) struct Trial {
+pub(crate) struct TestInProgress {
     batches: Batches,
     tally: Tally,
     /// The untried seeds of the current batch. Empty when the test is over.
@@ -67,14 +67,22 @@ pub(crate) struct Trial {
     pub(super) has_runaway: bool,
 }
 
-impl Trial {
+impl TestInProgress {
     /// The published seeds are required, and at least one seed.
-    pub(crate) fn new(mut batches: Batches, Published { first, count }: Published) -> Trial {
+    pub(crate) fn new(mut batches: Batches, Published { first, count }: Published) -> TestInProgress {
         let mut tally = batches.tally();
         let waiting = batches.next(&mut tally).unwrap_or_default();
         let published = first..first.saturating_add(count.into());
         let required = count.max(1) as usize;
-        Trial { batches, tally, waiting, required, published, cpu: Duration::ZERO, has_runaway: false }
+        TestInProgress {
+            batches,
+            tally,
+            waiting,
+            required,
+            published,
+            cpu: Duration::ZERO,
+            has_runaway: false,
+        }
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -94,7 +102,7 @@ impl Trial {
     pub(super) fn advance(
         &mut self,
         seeds_max: usize,
-        mut run: impl FnMut(&[u64]) -> io::Result<Attempt>,
+        mut run: impl FnMut(&[u64]) -> io::Result<SuiteRuns>,
     ) -> io::Result<()> {
         let seeds = Vec::from_iter(self.waiting.drain(..seeds_max.min(self.waiting.len())));
         // Only the first attempt counts against the limit, because the machine caused the others.
@@ -124,7 +132,7 @@ impl Trial {
     pub(super) fn store_progress(&self, test: &mut GradedTest) {
         (test.known, test.passed, test.cpu_s) =
             (self.tally.tried(), self.tally.passed, self.cpu.as_secs_f64());
-        test.breaches = self.tally.breaches.list().into_iter().map(without_control_characters).collect();
+        test.violations = self.tally.breaches.list().into_iter().map(without_control_characters).collect();
     }
 
     /// Stores the verdict in `test`, with the seeds that were tried. `too_late` is the reason if they are too few.
@@ -132,7 +140,7 @@ impl Trial {
         self.tally.forgo_seeds(self.required);
         self.store_progress(test);
         (test.status, test.headline) = match self.tally.outcome() {
-            Outcome::Passed | Outcome::Untested => (Status::Passed, String::new()),
+            Outcome::Passed | Outcome::Untested => (TestStatus::Passed, String::new()),
             Outcome::Failed(first) => {
                 (test.seed, test.report) = (Some(first.failure.seed), report(&first.report));
                 test.cause = Some(headline(&first.key));
@@ -143,15 +151,15 @@ impl Trial {
                 if let Signature::Diagnosis { name, .. } = &first.cause {
                     test.diagnosis = Some(headline(name));
                 }
-                (Status::Failed, headline(&first.failure.headline))
+                (TestStatus::Failed, headline(&first.failure.headline))
             }
-            Outcome::TooSlow(why) => (Status::Failed, why),
+            Outcome::TooSlow(why) => (TestStatus::Failed, why),
             Outcome::Inconclusive { why, .. } => {
-                (Status::NotJudged, format!("{NOT_RUNNABLE}: {}", report(&why)))
+                (TestStatus::NotJudged, format!("{NOT_RUNNABLE}: {}", report(&why)))
             }
-            Outcome::Unfinished => (Status::NotJudged, too_late.to_owned()),
+            Outcome::Unfinished => (TestStatus::NotJudged, too_late.to_owned()),
         };
-        test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
+        test.points = if test.status == TestStatus::Passed { test.points_max } else { 0.0 };
         test.traces = format!("{:016x}", self.tally.traces);
         let relaxed = mem::take(&mut self.tally.warnings.relaxed);
         let of_published = relaxed.iter().filter(|(_, seed)| self.published.contains(seed));
@@ -207,7 +215,7 @@ mod tests {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
         let seeds: Vec<u64> = (1..=10).collect();
         let mut asked: Vec<Vec<u64>> = Vec::new();
-        let mut trial = Trial::new(Batches::graded(&seeds, 4, cpu_max), FOUR);
+        let mut trial = TestInProgress::new(Batches::graded(&seeds, 4, cpu_max), FOUR);
         let mut run = |seeds: &[u64]| {
             asked.push(seeds.to_vec());
             let one = |seed: &u64| {
@@ -219,7 +227,7 @@ mod tests {
             };
             let runs: BTreeMap<_, _> = seeds.iter().filter_map(one).collect();
             let broken = (runs.len() < seeds.len()).then(|| "it ended".to_owned());
-            Ok(Attempt {
+            Ok(SuiteRuns {
                 answer: Answer { runs, broken, ..Answer::default() },
                 cpu: Duration::from_secs(1),
                 is_cut_short: false,
@@ -235,14 +243,14 @@ mod tests {
     #[test]
     fn a_test_scores_if_all_its_runs_pass() {
         let (test, asked) = judged(|_, _| Some(RunResult::Passed));
-        assert_eq!((test.status, test.points, test.passed, test.cpu_s), (Status::Passed, 2.0, 10, 3.0));
+        assert_eq!((test.status, test.points, test.passed, test.cpu_s), (TestStatus::Passed, 2.0, 10, 3.0));
         assert_eq!(asked, [vec![1, 2, 3], vec![4], vec![5, 6, 7, 8, 9, 10]]);
     }
 
     #[test]
     fn a_failed_test_still_tries_every_seed() {
         let (test, _) = judged(|seed, _| Some(if seed == 9 { RunResult::Failed } else { RunResult::Passed }));
-        assert_eq!((test.status, test.points, test.passed, test.known), (Status::Failed, 0.0, 9, 10));
+        assert_eq!((test.status, test.points, test.passed, test.known), (TestStatus::Failed, 0.0, 9, 10));
         assert_eq!((test.seed, test.headline.as_str()), (Some(9), "it does not hold"));
     }
 
@@ -257,7 +265,7 @@ mod tests {
     #[test]
     fn seeds_are_skipped_if_no_run_passes() {
         let (test, asked) = judged(|_, _| Some(RunResult::Failed));
-        assert_eq!((test.status, test.passed, test.known, asked.len()), (Status::Failed, 0, 3, 1));
+        assert_eq!((test.status, test.passed, test.known, asked.len()), (TestStatus::Failed, 0, 3, 1));
     }
 
     #[test]
@@ -265,18 +273,18 @@ mod tests {
         let (test, asked) = judged(|seed, attempt| {
             Some(if seed == 6 && attempt < 3 { RunResult::Unknown } else { RunResult::Passed })
         });
-        assert_eq!((test.status, test.points), (Status::Passed, 2.0));
+        assert_eq!((test.status, test.points), (TestStatus::Passed, 2.0));
         assert_eq!(asked[3..], [vec![6], vec![6]]);
         let (test, _) = judged(|seed, _| (seed != 6).then_some(RunResult::Passed));
-        assert_eq!((test.status, test.points, test.known), (Status::NotJudged, 0.0, 9));
+        assert_eq!((test.status, test.points, test.known), (TestStatus::NotJudged, 0.0, 9));
         assert!(test.headline.ends_with("it ended"), "{}", test.headline);
         let (test, _) = judged(|_, _| Some(RunResult::Unknown));
-        assert_eq!((test.status, test.seed), (Status::NotJudged, None));
+        assert_eq!((test.status, test.seed), (TestStatus::NotJudged, None));
         // A failure counts even if other runs are inconclusive.
         let (test, _) = judged(|seed, _| {
             (seed != 2).then_some(if seed == 3 { RunResult::Failed } else { RunResult::Passed })
         });
-        assert_eq!((test.status, test.seed), (Status::Failed, Some(3)));
+        assert_eq!((test.status, test.seed), (TestStatus::Failed, Some(3)));
     }
 
     /// Here the first attempt at each batch takes a second. Repeated attempts do not count.
@@ -284,31 +292,31 @@ mod tests {
     fn a_test_that_uses_up_its_cpu_time_has_failed() {
         let second = Duration::from_secs(1);
         let (test, asked) = judged_within(second, |_, _| Some(RunResult::Passed));
-        assert_eq!((test.status, test.points, test.known, asked.len()), (Status::Failed, 0.0, 4, 2));
+        assert_eq!((test.status, test.points, test.known, asked.len()), (TestStatus::Failed, 0.0, 4, 2));
         assert_eq!(test.headline, "its runs used more than 1 s of CPU time together");
         let (test, asked) = judged_within(second, |seed, attempt| {
             Some(if seed == 2 && attempt < 3 { RunResult::Unknown } else { RunResult::Passed })
         });
-        assert_eq!((test.status, test.known, asked.len()), (Status::Failed, 4, 4));
+        assert_eq!((test.status, test.known, asked.len()), (TestStatus::Failed, 4, 4));
         // A failed run gives a better reason than the used-up time. A test that has completed all seeds
         // passes, whatever time it took.
         let one_fails = |seed, _| Some(if seed == 3 { RunResult::Failed } else { RunResult::Passed });
         assert_eq!(judged_within(second, one_fails).0.seed, Some(3));
         let (test, asked) = judged_within(2 * second, |_, _| Some(RunResult::Passed));
-        assert_eq!((test.status, test.known, asked.len()), (Status::Passed, 10, 3));
+        assert_eq!((test.status, test.known, asked.len()), (TestStatus::Passed, 10, 3));
     }
 
     /// The time ends when the runs of the first `finished` seeds have ended. Four of ten seeds are published.
     fn judged_until(finished: u64, fails: u64) -> GradedTest {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
-        let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 4, Duration::MAX), FOUR);
+        let mut trial = TestInProgress::new(Batches::graded(&Vec::from_iter(1..=10), 4, Duration::MAX), FOUR);
         let run = |seeds: &[u64]| {
             let run_result = |seed| if seed == fails { RunResult::Failed } else { RunResult::Passed };
             let ended = seeds.iter().filter(|seed| **seed <= finished);
             let runs = ended
                 .map(|seed| (*seed, FinishedRun { result: run_result(*seed), ..FinishedRun::unknown("no") }));
             let answer = Answer { runs: runs.collect(), ..Answer::default() };
-            Ok(Attempt { is_cut_short: answer.runs.len() < seeds.len(), answer, cpu: Duration::ZERO })
+            Ok(SuiteRuns { is_cut_short: answer.runs.len() < seeds.len(), answer, cpu: Duration::ZERO })
         };
         while !trial.is_over() {
             trial.advance(2, run).unwrap();
@@ -321,14 +329,14 @@ mod tests {
     fn a_shortage_of_time_loses_secret_seeds_but_no_published_one() {
         assert_eq!(judged_until(7, 0).line(), "7 of 7 runs passed (no time for 3 more)");
         let status = |finished, fails| judged_until(finished, fails).status;
-        assert_eq!([status(4, 0), status(3, 0)], [Status::Passed, Status::NotJudged]);
-        assert_eq!([status(7, 7), status(2, 2)], [Status::Failed; 2]);
+        assert_eq!([status(4, 0), status(3, 0)], [TestStatus::Passed, TestStatus::NotJudged]);
+        assert_eq!([status(7, 7), status(2, 2)], [TestStatus::Failed; 2]);
     }
 
     /// Seeds 5 and 7 fail. The suite has results up to the seed `finished`, and names `runaway` at its end.
-    fn judged_with_runaway(runaway: u64, finished: u64) -> (Status, u32, u32) {
+    fn judged_with_runaway(runaway: u64, finished: u64) -> (TestStatus, u32, u32) {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
-        let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 8, Duration::MAX), FOUR);
+        let mut trial = TestInProgress::new(Batches::graded(&Vec::from_iter(1..=10), 8, Duration::MAX), FOUR);
         let run = |seeds: &[u64]| {
             let result = |seed| if seed == 5 || seed == 7 { RunResult::Failed } else { RunResult::Passed };
             let ended = seeds.iter().filter(|seed| **seed <= finished);
@@ -336,7 +344,7 @@ mod tests {
                 ended.map(|seed| (*seed, FinishedRun { result: result(*seed), ..FinishedRun::unknown("") }));
             let runaways = suite_protocol::channel::Runaways { seed: Some(runaway), ..Default::default() };
             let answer = Answer { runs: runs.collect(), broken: None, runaways };
-            Ok(Attempt { answer, cpu: Duration::ZERO, is_cut_short: false })
+            Ok(SuiteRuns { answer, cpu: Duration::ZERO, is_cut_short: false })
         };
         while !trial.is_over() {
             trial.advance(usize::MAX, run).unwrap();
@@ -347,8 +355,8 @@ mod tests {
 
     #[test]
     fn a_test_ends_with_its_first_runaway_run_however_many_others_had_begun() {
-        assert_eq!([5, 8].map(|finished| judged_with_runaway(5, finished)), [(Status::Failed, 4, 5); 2]);
-        assert_eq!(judged_with_runaway(2, 10), (Status::Failed, 8, 10), "output alone skips no seed");
+        assert_eq!([5, 8].map(|finished| judged_with_runaway(5, finished)), [(TestStatus::Failed, 4, 5); 2]);
+        assert_eq!(judged_with_runaway(2, 10), (TestStatus::Failed, 8, 10), "output alone skips no seed");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use lab::system::files::write_whole;
 use toml::{Table, Value};
 
 /// The sources of crates for a build.
-pub(crate) struct Crates {
+pub(crate) struct CargoHome {
     /// The directory for `CARGO_HOME`.
     pub(super) home: PathBuf,
     /// The paths that `home` refers to. They must be readable in the sandbox.
@@ -24,9 +24,9 @@ pub(crate) struct Crates {
 /// The tables of a cargo configuration that define the sources of crates.
 const SOURCES: [&str; 3] = ["source", "registries", "registry"];
 
-impl Crates {
+impl CargoHome {
     /// Creates the cargo home `home`, which uses the same sources of crates as `theirs`.
-    pub(super) fn lend(theirs: &Path, home: &Path) -> io::Result<Crates> {
+    pub(super) fn lend(theirs: &Path, home: &Path) -> io::Result<CargoHome> {
         let registry = theirs.join("registry");
         let link = home.join("registry");
         if fs::read_link(&link).ok().as_ref() != Some(&registry) {
@@ -53,7 +53,7 @@ impl Crates {
             }
         }
         write_whole(&home.join("config.toml"), config.to_string())?;
-        Ok(Crates { home: home.to_owned(), places })
+        Ok(CargoHome { home: home.to_owned(), places })
     }
 }
 
@@ -71,7 +71,7 @@ mod tests {
                       [source.crates-io]\nreplace-with = \"near\"\n[source.near]\ndirectory = \"crates\"\n";
         fs::write(theirs.join("config.toml"), config).unwrap();
         for _ in 0..2 {
-            let crates = Crates::lend(&theirs, &home).unwrap();
+            let crates = CargoHome::lend(&theirs, &home).unwrap();
             let near = place.path().join("crates");
             assert_eq!(crates.places, [theirs.join("registry"), near.clone()]);
             let taken: Table =
@@ -82,7 +82,7 @@ mod tests {
             assert_eq!(fs::read_link(home.join("registry")).unwrap(), theirs.join("registry"));
         }
         fs::write(theirs.join("config.toml"), "[build").unwrap();
-        let error = Crates::lend(&theirs, &home).err().unwrap().to_string();
+        let error = CargoHome::lend(&theirs, &home).err().unwrap().to_string();
         assert!(error.contains(".cargo/config.toml"), "{error}");
     }
 }

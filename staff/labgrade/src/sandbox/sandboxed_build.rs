@@ -19,9 +19,9 @@ use lab::course::labs::Package;
 use lab::engine::builder::{self, Diagnostics, build_suite};
 use nix::sys::resource::{Resource, getrlimit};
 
-use super::cargo_home::Crates;
+use super::cargo_home::CargoHome;
 use super::files_read::has_foreign_file;
-use super::isolation::{self, Ended, Sandbox, Strength};
+use super::isolation::{self, Sandbox, SandboxExit, Strength};
 use crate::support::interrupted_build::{Ending, Mark, ended_by_itself};
 use crate::support::private;
 use crate::support::text::shortened;
@@ -35,7 +35,7 @@ pub(crate) struct Builder {
     work: PathBuf,
     toolchain: PathBuf,
     pub(crate) compiler: String,
-    crates: Crates,
+    crates: CargoHome,
     fetched: Once,
     /// The user that runs the compiler if the grader is root. This is the owner of the build directory, which
     /// a grader without root may have created.
@@ -134,7 +134,7 @@ impl Builder {
                 chown(directory, Some(user), Some(user))?;
             }
         }
-        let crates = Crates::lend(&cargo_home, cargo)?;
+        let crates = CargoHome::lend(&cargo_home, cargo)?;
         Ok(Builder {
             strength,
             work: work.to_owned(),
@@ -209,7 +209,7 @@ impl Builder {
         arguments: &[&str],
         by_student: bool,
         until: Option<Instant>,
-    ) -> Result<Ended, BuildFailure> {
+    ) -> Result<SandboxExit, BuildFailure> {
         let mark = Mark { at: self.work.join("unclean"), target: self.work.join("target") };
         let ended = mark.guard(|| {
             let ended = self.cargo(arguments, by_student, until)?;
@@ -237,7 +237,7 @@ impl Builder {
     }
 
     /// The limit of ours that a build has exceeded, as a message.
-    fn exceeded_limit(&self, ended: &Ended, by_student: bool) -> Option<String> {
+    fn exceeded_limit(&self, ended: &SandboxExit, by_student: bool) -> Option<String> {
         let has_failed_with = |text: &str| !ended.success && ended.stderr.contains(text);
         let has_our_file_limit =
             getrlimit(Resource::RLIMIT_FSIZE).is_ok_and(|(_, most)| most >= FILE_MIB << 20);
@@ -257,7 +257,7 @@ impl Builder {
     }
 
     /// Runs cargo in the sandbox.
-    fn cargo(&self, arguments: &[&str], by_student: bool, until: Option<Instant>) -> io::Result<Ended> {
+    fn cargo(&self, arguments: &[&str], by_student: bool, until: Option<Instant>) -> io::Result<SandboxExit> {
         let text = |path: PathBuf| path.to_string_lossy().into_owned();
         let cargo = text(self.toolchain.join("bin/cargo"));
         let command = [&[&*cargo], arguments, &["--offline", "--locked"]].concat();

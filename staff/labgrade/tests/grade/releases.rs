@@ -21,6 +21,9 @@ fn lab(place: &Path, code: i32, arguments: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_labgrade"));
     // The students' command must not follow a course.toml of the repository in which this test runs.
     command.env("NO_COURSE_FILE", if place.ends_with("clone") { "0" } else { "1" });
+    if !place.ends_with("clone") {
+        command.args(["student", "--"]);
+    }
     said(command.args(arguments.split(' ')).current_dir(place), code)
 }
 

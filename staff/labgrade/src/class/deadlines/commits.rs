@@ -9,11 +9,11 @@ use std::path::Path;
 use super::clones::{Clone, Commit};
 use super::late::Deadline;
 use crate::intake::unpack::SubmissionSource;
-use crate::runs::results::{Results, State};
+use crate::runs::results::{GradeState, Results};
 use crate::support::text::first_line;
 
 /// A commit that may count, with the number of days by which it is late.
-struct Candidate {
+struct CandidateCommit {
     commit: Commit,
     days: u32,
 }
@@ -33,7 +33,7 @@ pub(crate) fn best(
     let archives = tempfile::tempdir()?;
     let mut best: Option<(f64, Results, Commit)> = None;
     let mut unread = Vec::new();
-    for Candidate { commit, days } in candidates(clone, deadline)? {
+    for CandidateCommit { commit, days } in candidates(clone, deadline)? {
         let left = |points, results: &Results| deadline.reduced(points, results.points_max(), days);
         if best.as_ref().is_some_and(|(points, results, _)| {
             *points > 0.0 && *points >= left(results.points_max(), results)
@@ -41,7 +41,7 @@ pub(crate) fn best(
             break;
         }
         let results = grade(&source(clone, &commit, last, archives.path())?)?;
-        if let (State::Unread(why), true) = (&results.state, commit != clone.last) {
+        if let (GradeState::Unread(why), true) = (&results.state, commit != clone.last) {
             unread.push(format!("commit {:.12} was not graded: {}", commit.hash, first_line(why)));
             continue;
         }
@@ -67,12 +67,12 @@ pub(crate) fn best(
 }
 
 /// The last commit before the deadline, and the last commit with each deduction, the earliest first.
-fn candidates(clone: &Clone, deadline: &Deadline) -> io::Result<Vec<Candidate>> {
-    let mut candidates: Vec<Candidate> = Vec::new();
+fn candidates(clone: &Clone, deadline: &Deadline) -> io::Result<Vec<CandidateCommit>> {
+    let mut candidates: Vec<CandidateCommit> = Vec::new();
     for commit in clone.history()? {
         let days = deadline.days_late(commit.time);
         if candidates.last().is_none_or(|later| deadline.costs_less(days, later.days)) {
-            candidates.push(Candidate { commit, days });
+            candidates.push(CandidateCommit { commit, days });
         }
         if days == 0 {
             break;

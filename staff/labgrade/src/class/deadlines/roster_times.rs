@@ -23,14 +23,14 @@ const START_OF_DAY: Time = Time::constant(0, 1, 0, 0);
 const END_OF_DAY: Time = Time::constant(23, 59, 0, 0);
 
 /// Reads the times of a roster. A cell that cannot be read is an error if its student has a submission.
-pub(crate) struct Reader<'a> {
+pub(crate) struct TimeReader<'a> {
     pub(crate) roster: &'a Roster,
     pub(crate) deadline: Option<&'a Deadline>,
     /// The students who have a submission.
     pub(crate) graded: BTreeSet<usize>,
 }
 
-impl Reader<'_> {
+impl TimeReader<'_> {
     /// The ends of extensions by column: from Moodle's status, and from the column for them.
     pub(crate) fn extensions(&self) -> io::Result<BTreeMap<usize, Times>> {
         let mut columns = BTreeMap::new();
@@ -246,7 +246,7 @@ mod tests {
 
     fn extensions(roster: &Roster) -> Result<String, String> {
         shown(
-            Reader { roster, deadline: Some(&deadline(1.0, None)), graded: [0, 1].into() }
+            TimeReader { roster, deadline: Some(&deadline(1.0, None)), graded: [0, 1].into() }
                 .extensions()
                 .map(latest_of),
         )
@@ -264,7 +264,7 @@ mod tests {
         }
         let april = deadline(1.0, None).until("2027-04-28T23:59:00");
         let roster = &roster(&["Name|Extension", "Amy|1.5"]);
-        assert!(Reader { roster, deadline: Some(&april), graded: [0].into() }.extensions().is_err());
+        assert!(TimeReader { roster, deadline: Some(&april), graded: [0].into() }.extensions().is_err());
         assert_eq!(of("0").unwrap(), "");
         let hours =
             roster_with(&["Name|Extra (hours)", "Amy|24"], |it| it.extensions = Some("Extra (hours)".into()));
@@ -292,7 +292,7 @@ mod tests {
                     .unwrap();
             for (due, end) in [AUTUMN, spring].into_iter().zip(ends) {
                 let deadline = deadline_in(BERLIN, due);
-                let reader = Reader { roster, deadline: Some(&deadline), graded: [0].into() };
+                let reader = TimeReader { roster, deadline: Some(&deadline), graded: [0].into() };
                 assert_eq!(
                     shown(reader.extensions().map(latest_of)).unwrap(),
                     format!("0: {end}:00"),
@@ -307,7 +307,7 @@ mod tests {
         let handed_in = |cell: &str, minutes: u32| {
             let roster = &roster(&["Name|Last modified (submission)", &format!("Amy|{cell}")]);
             let deadline = deadline_in(&format!("grace_minutes = {minutes}"), "2026-12-01T23:59:00Z");
-            Reader { roster, deadline: Some(&deadline), graded: [0].into() }.handed_in(|_| Some(deadline))
+            TimeReader { roster, deadline: Some(&deadline), graded: [0].into() }.handed_in(|_| Some(deadline))
         };
         assert!(handed_in("2026-12-01", 60).is_ok() && handed_in("2026-12-02", 1).is_ok());
         assert!(shown(handed_in("2026-12-02", 60)).unwrap_err().contains("needs the time of day"));
@@ -320,7 +320,7 @@ mod tests {
             let roster = &roster_with(&rows, |options| options.times = Some("Sent (UTC)".into())).unwrap();
             let deadline = deadline_in("", due);
             shown(
-                Reader { roster, deadline: Some(&deadline), graded: [0].into() }
+                TimeReader { roster, deadline: Some(&deadline), graded: [0].into() }
                     .handed_in(|_| Some(deadline)),
             )
         };
@@ -370,7 +370,7 @@ mod tests {
             let roster = &roster(&["Name|Last modified (submission)", &format!("Amy|{cell}")]);
             let deadline = deadline(1.0, None).until(due);
             shown(
-                Reader { roster, deadline: Some(&deadline), graded: [0].into() }
+                TimeReader { roster, deadline: Some(&deadline), graded: [0].into() }
                     .handed_in(|_| Some(deadline)),
             )
         };

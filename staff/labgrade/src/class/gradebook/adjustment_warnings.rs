@@ -1,8 +1,8 @@
 //! Warnings about adjustments that count, but may be mistakes. Each names its student.
 
-use super::adjustments::Row;
+use super::adjustments::AdjustmentRow;
 use super::{Class, Member};
-use crate::record::sum::Kind;
+use crate::record::sum::TermKind;
 use crate::runs::results::number;
 
 impl Class {
@@ -49,16 +49,19 @@ impl Member {
         let is_large = |points: f64| points.abs() > self.points_max() / 2.0;
         let doubt = if sum.points > sum.points_max {
             format!("the adjustments raise the grade above the maximum, to {} points", sum.total_text())
-        } else if sum.term(Kind::Floor).is_some() {
+        } else if sum.term(TermKind::Floor).is_some() {
             "the adjustments take more points than are left, so the grade is 0".to_owned()
-        } else if is_large(sum.points_of(Kind::Adjustment)) {
+        } else if is_large(sum.points_of(TermKind::Adjustment)) {
             format!("the adjustments are worth more than half of the {} points", number(self.points_max()))
         } else if rows.iter().any(|row| is_large(row.adjustment.points)) {
             format!("an adjustment is worth more than half of the {} points", number(self.points_max()))
         } else {
             return None;
         };
-        Some(format!("{doubt} ({})", Vec::from_iter(rows.into_iter().map(Row::numbered_text)).join("; ")))
+        Some(format!(
+            "{doubt} ({})",
+            Vec::from_iter(rows.into_iter().map(AdjustmentRow::numbered_text)).join("; ")
+        ))
     }
 
     /// A line for each adjustment that was made for other code.

@@ -22,14 +22,14 @@ const FOR_ONE_MEMBER: &str = "Adjustment outside the team's total: ";
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Adjustments {
     pub(crate) file: PathBuf,
-    rows: Vec<Row>,
+    rows: Vec<AdjustmentRow>,
     /// Whether this command has read the file. Otherwise the table is a stored copy.
     #[serde(skip)]
     is_from_file: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Row {
+pub(super) struct AdjustmentRow {
     number: usize,
     student: String,
     pub(super) adjustment: Adjustment,
@@ -73,7 +73,7 @@ impl Adjustments {
         });
         let why = "begin the table with the titles student, points and reason, each once";
         let (header, columns) = header.ok_or_else(|| error(file, table.number_of(0), why))?;
-        let mut rows: Vec<Row> = Vec::new();
+        let mut rows: Vec<AdjustmentRow> = Vec::new();
         for (at, cells) in table.rows.iter().enumerate() {
             let words = |column| cells.get(column).map_or("", String::as_str).split_whitespace();
             let [student, amount, reason] = columns.map(|it| Vec::from_iter(words(it)).join(" "));
@@ -95,7 +95,7 @@ impl Adjustments {
                 return refused("the reason is missing: write one for the student's report");
             }
             let adjustment = Adjustment { points, reason };
-            rows.push(Row {
+            rows.push(AdjustmentRow {
                 number,
                 student,
                 adjustment,
@@ -114,9 +114,10 @@ impl Adjustments {
     /// Takes from the equal rows of an `earlier` table the code for which they were made.
     pub(crate) fn inherit(&mut self, earlier: &Adjustments) {
         for row in &mut self.rows {
-            let is_equal =
-                |other: &&Row| (&other.student, &other.adjustment) == (&row.student, &row.adjustment);
-            let Some(Row { made_for, .. }) = earlier.rows.iter().find(is_equal) else { continue };
+            let is_equal = |other: &&AdjustmentRow| {
+                (&other.student, &other.adjustment) == (&row.student, &row.adjustment)
+            };
+            let Some(AdjustmentRow { made_for, .. }) = earlier.rows.iter().find(is_equal) else { continue };
             if row.made_for.is_empty() {
                 row.made_for.clone_from(made_for);
             }
@@ -132,8 +133,9 @@ impl Adjustments {
         let mut warnings = Vec::new();
         for (at, row) in self.rows.iter().enumerate() {
             let reason = plain(&row.adjustment.reason);
-            let is_similar =
-                |other: &&Row| other.found.overlaps(&row.found) && plain(&other.adjustment.reason) == reason;
+            let is_similar = |other: &&AdjustmentRow| {
+                other.found.overlaps(&row.found) && plain(&other.adjustment.reason) == reason
+            };
             for other in self.rows[..at].iter().filter(is_similar) {
                 if self.is_from_file
                     && (&other.found, other.adjustment.points) == (&row.found, row.adjustment.points)
@@ -143,7 +145,7 @@ impl Adjustments {
                         format!("this repeats row {first} for {student}: delete it, or add up the points");
                     return Err(error(&self.file, row.number, &why));
                 }
-                let [one, other] = [other, row].map(Row::numbered_text);
+                let [one, other] = [other, row].map(AdjustmentRow::numbered_text);
                 warnings.push(format!(
                     "two adjustments count for one student, with the same reason ({one}; {other})"
                 ));
@@ -173,7 +175,7 @@ impl Found {
     }
 }
 
-impl Row {
+impl AdjustmentRow {
     fn note_code(&mut self, results_of: impl Fn(&str) -> Option<Results>) {
         if self.made_for.is_empty() {
             self.made_for = self.found.submissions.keys().map(|name| (name.clone(), None)).collect();
@@ -290,18 +292,18 @@ impl Member {
         results
     }
 
-    fn shares(&self, row: &Row) -> bool {
+    fn shares(&self, row: &AdjustmentRow) -> bool {
         row.found.submissions[&self.name]
     }
 
     /// The adjustments of one of its students, or those that all of them get.
-    pub(super) fn adjustments_of(&self, student: Option<usize>) -> impl Iterator<Item = &Row> {
-        let is_own = move |row: &Row| student.is_some_and(|it| row.found.students.contains(&it));
+    pub(super) fn adjustments_of(&self, student: Option<usize>) -> impl Iterator<Item = &AdjustmentRow> {
+        let is_own = move |row: &AdjustmentRow| student.is_some_and(|it| row.found.students.contains(&it));
         self.adjustments.iter().filter(move |row| self.shares(row) || is_own(row))
     }
 
     /// A sentence with the grade of the one team member that `row` adjusts. `None` without a roster.
-    fn own_grade(&self, row: &Row, results: &Results) -> Option<String> {
+    fn own_grade(&self, row: &AdjustmentRow, results: &Results) -> Option<String> {
         let student = row.found.students.iter().find(|student| self.students.contains(student));
         let student = student.filter(|_| results.is_final())?;
         let sum = self.sum_with(results, Some(*student));

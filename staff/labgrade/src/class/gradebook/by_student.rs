@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use super::adjustments::Row;
+use super::adjustments::AdjustmentRow;
 use super::member::Member;
 use crate::class::roster::columns::POINTS_GRADE;
 use crate::class::roster::lists::part;
@@ -156,7 +156,7 @@ impl<'a> ByStudent<'a> {
         let mut why = vec![format!("{} has {}", counted.name, counted.sum(Some(student)).formula())];
         why.extend(counted.reason().map(str::to_owned));
         why.extend(counted.deduction());
-        why.extend(counted.adjustments_of(Some(student)).map(Row::text));
+        why.extend(counted.adjustments_of(Some(student)).map(AdjustmentRow::text));
         Some(format!("{}: {old} becomes {new}, because {}", self.name(student), why.join("; ")))
     }
 
@@ -241,10 +241,10 @@ mod tests {
     use super::super::tests::class;
     use super::*;
     use crate::class::roster::tests::{canvas, moodle, roster, roster_with};
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
 
     /// A submission with this number of points, out of 8.
-    fn member(name: &str, points: f64, state: State) -> Member {
+    fn member(name: &str, points: f64, state: GradeState) -> Member {
         super::super::tests::member(name, |results| {
             results.state = state;
             results.tests[0].points = points;
@@ -259,12 +259,12 @@ mod tests {
     #[test]
     fn the_gradebook_comes_back_with_grades() {
         let members = [
-            member("leeamy_1234_777_a.zip", 2.0, State::Graded),
-            member("leeamy_1234_790_a-1.zip", 6.0, State::Graded),
+            member("leeamy_1234_777_a.zip", 2.0, GradeState::Graded),
+            member("leeamy_1234_790_a-1.zip", 6.0, GradeState::Graded),
             // The student's other submission is not judged yet.
-            member("leebo_1235_1_a.zip", 5.0, State::Graded),
-            member("leebo_1235_2_a.zip", 1.0, State::Incomplete),
-            member("somebody.zip", 8.0, State::Graded),
+            member("leebo_1235_1_a.zip", 5.0, GradeState::Graded),
+            member("leebo_1235_2_a.zip", 1.0, GradeState::Incomplete),
+            member("somebody.zip", 8.0, GradeState::Graded),
         ];
         let class = class(members, Some(canvas()));
         let students = class.by_student().unwrap();
@@ -287,11 +287,11 @@ mod tests {
     #[test]
     fn a_submission_without_code_changes_no_cell_and_is_listed() {
         let essay = |name: &str| {
-            let mut essay = member(name, 0.0, State::Unread("no code".into()));
+            let mut essay = member(name, 0.0, GradeState::Unread("no code".into()));
             essay.results.as_mut().unwrap().without_code = true;
             essay
         };
-        let members = [member("amy.zip", 6.0, State::Graded), essay("amy.pdf"), essay("bob.pdf")];
+        let members = [member("amy.zip", 6.0, GradeState::Graded), essay("amy.pdf"), essay("bob.pdf")];
         let class = class(members, Some(roster(&["Name|Grade", "Amy|", "Bob|7"])));
         assert_eq!(class.gradebook().unwrap().unwrap().table, "Name,Grade\nAmy,6\nBob,7\n");
         assert_eq!(class.ungraded(), ["amy.pdf: no code", "bob.pdf: no code"]);
@@ -300,7 +300,7 @@ mod tests {
     #[test]
     fn an_excused_student_stays_excused() {
         let (table, said) =
-            gradebook(roster(&["Name|Lab", "Amy|EX"]), [member("amy", 6.0, State::Graded)], "lab");
+            gradebook(roster(&["Name|Lab", "Amy|EX"]), [member("amy", 6.0, GradeState::Graded)], "lab");
         assert!(table.ends_with("Amy,EX\n") && said.ends_with("keep their EX: 1"), "{table} {said}");
     }
 
@@ -315,7 +315,7 @@ mod tests {
             let roster = roster_with(&rows, |options| {
                 (options.teams, options.times) = (Some(teams.into()), Some("Handed in".into()));
             });
-            gradebook(roster.unwrap(), [member("leeamy_1234_777_a.zip", 6.0, State::Graded)], "lab 2B").0
+            gradebook(roster.unwrap(), [member("leeamy_1234_777_a.zip", 6.0, GradeState::Graded)], "lab 2B").0
         };
         assert_eq!(table("Team"), "Student,ID,Section,Lab 2B (8)\n\"Lee, Amy\",1234,B,6\n");
         assert!(table("Section").starts_with("Student,ID,Team,Section,Lab 2B (8)\n"));
@@ -331,7 +331,7 @@ mod tests {
             "Lee, Amy|1234|alee|B|9",
             "Lee, Bo|1235|blee|B|",
         ]);
-        let members = [member("leeamy_1234_777_a.zip", 6.0, State::Graded)];
+        let members = [member("leeamy_1234_777_a.zip", 6.0, GradeState::Graded)];
         let (table, _) = gradebook(canvas, members, "lab 2C");
         assert_eq!(
             table,
@@ -350,14 +350,14 @@ mod tests {
             let row = table.lines().find(|line| line.starts_with("Participant 12346,")).unwrap().to_owned();
             row.split(',').nth(4).unwrap().to_owned()
         };
-        let graded = |name: &str, points| member(name, points, State::Graded);
+        let graded = |name: &str, points| member(name, points, GradeState::Graded);
         assert_eq!(cell([graded("alee-10.zip", 1.0), graded("alee-9.zip", 8.0)]), "1");
-        let mut essay = member("alee-11.pdf", 0.0, State::Unread("no code".into()));
+        let mut essay = member("alee-11.pdf", 0.0, GradeState::Unread("no code".into()));
         essay.results.as_mut().unwrap().without_code = true;
         assert_eq!(cell([graded("alee-10.zip", 1.0), essay]), "1");
         // The RAR archive may contain code.
         assert_eq!(
-            cell([graded("alee-10.zip", 1.0), member("alee-11.rar", 0.0, State::Unread("RAR".into()))]),
+            cell([graded("alee-10.zip", 1.0), member("alee-11.rar", 0.0, GradeState::Unread("RAR".into()))]),
             ""
         );
         let attempt =

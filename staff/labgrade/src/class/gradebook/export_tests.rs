@@ -15,7 +15,7 @@ use crate::class::roster::{self, table};
 use crate::intake::policy::Policy;
 use crate::intake::submission::{Given, has_code, take};
 use crate::intake::unpack::{self, SubmissionSource};
-use crate::runs::results::{GradedTest, Results, State, Status};
+use crate::runs::results::{GradeState, GradedTest, Results, TestStatus};
 use crate::support::tree::Tree;
 
 /// The results that the labs' tests would give.
@@ -34,15 +34,15 @@ fn results(handed_in: &SubmissionSource) -> Results {
     let compiles = ["lib.rs", "messages.rs"].iter().all(|name| text(name).is_some());
     let raft = text("raft.rs").filter(|_| compiles).unwrap_or_default();
     results.state = match &taken {
-        Ok(_) => State::Graded,
-        Err(why) => State::Unread(why.to_string()),
+        Ok(_) => GradeState::Graded,
+        Err(why) => GradeState::Unread(why.to_string()),
     };
     for (name, points_max) in TESTS {
         let visible = crate::intake::policy::Visibility::Visible;
         let mut test = GradedTest::waiting(name, "2A".parse().unwrap(), visible, points_max, 1);
         let passes = raft.contains(&format!("{name:?}"));
         (test.status, test.points) =
-            if passes { (Status::Passed, points_max) } else { (Status::Failed, 0.0) };
+            if passes { (TestStatus::Passed, points_max) } else { (TestStatus::Failed, 0.0) };
         test.known = u32::from(!raft.is_empty());
         results.tests.push(test);
     }

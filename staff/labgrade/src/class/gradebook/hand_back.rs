@@ -69,7 +69,7 @@ mod tests {
     use super::*;
     use crate::class::roster::tests::canvas;
     use crate::intake::policy::Published;
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
     use crate::runs::results::tests::example;
 
     /// All visible files in a directory, by name.
@@ -81,7 +81,7 @@ mod tests {
 
     fn member(name: &str, points: f64) -> Member {
         let mut results = example();
-        results.state = State::Graded;
+        results.state = GradeState::Graded;
         results.tests[0].points = points;
         results.tests[1].headline = "seed 7319 lost entry 3".into();
         results.tests[1].report = "LAB_SEED=7319".into();

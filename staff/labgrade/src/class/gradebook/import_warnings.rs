@@ -137,11 +137,11 @@ impl Mark {
 mod tests {
     use super::super::tests::{class, member};
     use crate::class::roster::tests::roster;
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
 
     /// The gradebook and the warnings, if each of these submissions has 2 points.
     fn imported(rows: &[&str], names: &[&str]) -> (String, Vec<String>) {
-        let members = names.iter().map(|name| member(name, |results| results.state = State::Graded));
+        let members = names.iter().map(|name| member(name, |results| results.state = GradeState::Graded));
         let class = class(Vec::from_iter(members), Some(roster(rows)));
         assert!(!class.warnings().concat().contains("submissions of no student"));
         (class.gradebook().unwrap().unwrap().table, class.import_warnings())

@@ -2,18 +2,18 @@
 
 use jiff::tz::Offset;
 
-use super::adjustments::Row;
+use super::adjustments::AdjustmentRow;
 use crate::class::deadlines::late::{Deadline, Lateness};
-use crate::class::roster::entry::Entry;
-use crate::record::sum::{Kind, Sum};
-use crate::runs::results::{GradebookTerms, LateWork, Results, State};
+use crate::class::roster::entry::ExportEntry;
+use crate::record::sum::{Sum, TermKind};
+use crate::runs::results::{GradeState, GradebookTerms, LateWork, Results};
 use crate::support::moment::Moment;
 use crate::support::text::first_line;
 
 /// A submission.
 pub(crate) struct Member {
     pub(crate) name: String,
-    pub(crate) entry: Entry,
+    pub(crate) entry: ExportEntry,
     pub(crate) results: Option<Results>,
     /// The students who get its points, as indices into the roster.
     pub(super) students: Vec<usize>,
@@ -36,14 +36,14 @@ pub(crate) struct Member {
     pub(crate) awaits_results: bool,
     /// Whether the stored deduction for late work counts, because the roster that gave it is not known.
     pub(crate) keeps_deduction: bool,
-    pub(super) adjustments: Vec<Row>,
+    pub(super) adjustments: Vec<AdjustmentRow>,
     /// The grade for full marks, if grades are scaled.
     pub(super) scale: Option<f64>,
 }
 
 impl Member {
     pub(crate) fn new(name: &str, results: Option<Results>) -> Member {
-        let entry = Entry::of(name, false);
+        let entry = ExportEntry::of(name, false);
         Member {
             name: name.to_owned(),
             entry,
@@ -67,10 +67,10 @@ impl Member {
     pub(super) fn state(&self) -> &'static str {
         match self.results.as_ref().map(|results| &results.state) {
             None => "missing",
-            Some(State::Unfinished | State::Unread(_)) => "unfinished",
-            Some(State::Refused(_)) => "refused",
-            Some(State::Graded) => "graded",
-            Some(State::Incomplete) => "incomplete",
+            Some(GradeState::Unfinished | GradeState::Unread(_)) => "unfinished",
+            Some(GradeState::Refused(_)) => "refused",
+            Some(GradeState::Graded) => "graded",
+            Some(GradeState::Incomplete) => "incomplete",
         }
     }
 
@@ -93,7 +93,7 @@ impl Member {
     /// The reason if the submission has no points at all.
     pub(super) fn reason(&self) -> Option<&str> {
         match self.results.as_ref().map(|it| &it.state) {
-            Some(State::Refused(why) | State::Unread(why)) => Some(first_line(why)),
+            Some(GradeState::Refused(why) | GradeState::Unread(why)) => Some(first_line(why)),
             _ => None,
         }
     }
@@ -158,7 +158,7 @@ impl Member {
     /// The reason for the deduction, if the submission loses points for being late.
     pub(super) fn deduction(&self) -> Option<String> {
         let late = self.late_work(self.results.as_ref()?)?;
-        (self.sum(None).points_of(Kind::Lateness) < 0.0).then_some(late.reason)
+        (self.sum(None).points_of(TermKind::Lateness) < 0.0).then_some(late.reason)
     }
 
     /// The grade of one of its students, or that which all of them share.

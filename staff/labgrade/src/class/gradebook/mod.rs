@@ -85,7 +85,7 @@ impl Class {
         doubts.extend(warnings);
         guesses.extend(question);
         let graded = students.iter().flatten().copied().collect();
-        let reader = roster_times::Reader { roster: &roster, deadline: deadline.as_ref(), graded };
+        let reader = roster_times::TimeReader { roster: &roster, deadline: deadline.as_ref(), graded };
         let latest = |times: &roster_times::Times, students: &[usize]| {
             students.iter().filter_map(|student| times.get(student)).max().copied()
         };
@@ -162,7 +162,7 @@ impl Class {
 mod tests {
     use super::*;
     use crate::runs::results::tests::example;
-    use crate::runs::results::{Results, State, Status};
+    use crate::runs::results::{GradeState, Results, TestStatus};
 
     /// A class without a deadline.
     pub(super) fn class(members: impl Into<Vec<Member>>, roster: Option<Roster>) -> Class {
@@ -178,9 +178,9 @@ mod tests {
     /// A submission that fails all four tests, with causes that begin with `cause`.
     pub(super) fn failing(name: &str, cause: &str, seed: u64) -> Member {
         member(name, |results| {
-            results.state = State::Graded;
+            results.state = GradeState::Graded;
             for (place, test) in results.tests.iter_mut().enumerate() {
-                test.status = Status::Failed;
+                test.status = TestStatus::Failed;
                 test.known = 30;
                 test.headline = format!("{cause} {place} at index {seed}");
                 test.seed = Some(seed);

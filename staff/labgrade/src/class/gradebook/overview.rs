@@ -13,7 +13,7 @@ use crate::class::deadlines::late::Lateness;
 use crate::class::roster::lists::{listed, part};
 use crate::class::roster::table;
 use crate::report::formats::markdown::plain;
-use crate::runs::results::{Status, labs_of, number};
+use crate::runs::results::{TestStatus, labs_of, number};
 use crate::support::text::printable;
 
 impl Class {
@@ -93,10 +93,10 @@ impl Class {
             for (_, name) in &tests {
                 let test = results.tests.iter().find(|test| test.name == *name);
                 line.push(test.map_or(String::new(), |test| match test.status {
-                    Status::Passed => format!("{0} of {0}", test.passed),
-                    Status::Failed => format!("{} of {}", test.passed, test.wanted),
-                    Status::NotJudged => "not judged".to_owned(),
-                    Status::NotRun => "not run".to_owned(),
+                    TestStatus::Passed => format!("{0} of {0}", test.passed),
+                    TestStatus::Failed => format!("{} of {}", test.passed, test.wanted),
+                    TestStatus::NotJudged => "not judged".to_owned(),
+                    TestStatus::NotRun => "not run".to_owned(),
                 }));
             }
             line.push(member.reason().unwrap_or_default().to_owned());
@@ -264,7 +264,7 @@ impl Member {
 mod tests {
     use super::super::tests::{class, member};
     use super::*;
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
 
     #[test]
     fn the_table_has_a_line_for_each_submission() {
@@ -287,7 +287,7 @@ mod tests {
     #[test]
     fn a_submission_that_was_not_read_has_no_zero_in_any_table_or_in_the_median() {
         let unread = |name| {
-            let mut unread = member(name, |results| results.state = State::Unread("damaged".into()));
+            let mut unread = member(name, |results| results.state = GradeState::Unread("damaged".into()));
             unread
                 .results
                 .iter_mut()
@@ -296,8 +296,10 @@ mod tests {
             unread.entry.is_late = true;
             unread
         };
-        let class =
-            class([member("amy", |results| results.state = State::Graded), unread("bo"), unread("cy")], None);
+        let class = class(
+            [member("amy", |results| results.state = GradeState::Graded), unread("bo"), unread("cy")],
+            None,
+        );
         assert_eq!(
             class.summary(),
             "3 submissions: 1 graded, 2 unfinished. Median of the 1 with a grade: 2 points."

@@ -48,7 +48,11 @@ fn each_time_is_read() {
             _ if cell.contains("p. m.") || cell.contains("下午") => "2026-12-27 22:00",
             _ => "2026-12-27 10:00",
         };
-        assert_eq!(time.map_or(String::new(), |it| it.local().strftime("%F %R").to_string()), right, "{cell}");
+        assert_eq!(
+            time.map_or(String::new(), |it| it.local().strftime("%F %R").to_string()),
+            right,
+            "{cell}"
+        );
     }
 }
 

@@ -5,7 +5,7 @@ use super::{Class, Member};
 use crate::class::deadlines::late::Lateness;
 use crate::class::roster::Roster;
 use crate::class::roster::entry::Sender;
-use crate::class::roster::ignored_columns::{Topic, is_entry};
+use crate::class::roster::ignored_columns::{ColumnTopic, is_entry};
 use crate::class::roster::lists::first_names;
 use crate::intake::policy::DeductedBy;
 
@@ -29,7 +29,7 @@ impl Class {
             questions.extend(roster.question_about_maximum(assignment.title, assignment.points_max));
             for (column, topic) in self.unread_columns(roster, assignment.title) {
                 questions.push(roster.question_about(column, topic));
-                has_unread_times |= topic == Topic::Times;
+                has_unread_times |= topic == ColumnTopic::Times;
             }
         }
         if !has_unread_times {
@@ -69,18 +69,18 @@ impl Class {
     }
 
     /// The columns that are not read, although they look as if they changed a grade of this class.
-    fn unread_columns(&self, roster: &Roster, assignment: &str) -> Vec<(usize, Topic)> {
+    fn unread_columns(&self, roster: &Roster, assignment: &str) -> Vec<(usize, ColumnTopic)> {
         let has_entry = |member: &Member, column: usize| {
             member.students.iter().any(|student| is_entry(roster.cell(*student, column)))
         };
-        let matters = |(column, topic): &(usize, Topic)| match topic {
+        let matters = |(column, topic): &(usize, ColumnTopic)| match topic {
             // A time in the name of a submission overrides the roster.
-            Topic::Times => {
+            ColumnTopic::Times => {
                 roster.times.is_none() && self.under_deadline().any(|member| member.entry.handed_in.is_none())
             }
-            Topic::Extensions => self.late().iter().any(|member| has_entry(member, *column)),
-            Topic::Points => self.counting().any(|member| has_entry(member, *column)),
-            Topic::Teams => self.by_student().is_some_and(|students| students.missing() > 0),
+            ColumnTopic::Extensions => self.late().iter().any(|member| has_entry(member, *column)),
+            ColumnTopic::Points => self.counting().any(|member| has_entry(member, *column)),
+            ColumnTopic::Teams => self.by_student().is_some_and(|students| students.missing() > 0),
         };
         let meanings = self.meanings(roster, Some(assignment));
         let unread = (0..roster.width()).filter(|column| !meanings.contains_key(column));
@@ -159,11 +159,11 @@ mod tests {
     use crate::class::deadlines::late::Deadline;
     use crate::class::deadlines::late::tests::{AUTUMN, BERLIN, deadline, deadline_in};
     use crate::class::roster::tests::roster;
-    use crate::runs::results::State;
+    use crate::runs::results::GradeState;
 
     /// The questions about one submission, in an assignment of 8 points.
     fn asked(name: &str, rows: &[&str], deadline: Deadline) -> String {
-        let members = vec![member(name, |results| results.state = State::Graded)];
+        let members = vec![member(name, |results| results.state = GradeState::Graded)];
         let class = Class::new(members, Some(roster(rows)), Some(deadline)).unwrap();
         class.questions(&Assignment { title: "Lab", points_max: 8.0, deducted_by: None }).join("\n")
     }

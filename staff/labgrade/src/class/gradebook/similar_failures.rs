@@ -7,7 +7,7 @@ use super::normalize_headline::without_numbers;
 use super::{Class, Member};
 use crate::class::roster::lists::{listed, part};
 use crate::report::formats::markdown::plain;
-use crate::runs::results::{GradedTest, Status};
+use crate::runs::results::{GradedTest, TestStatus};
 
 /// A failed test and the reason.
 type TestAndReason = (String, Reason);
@@ -53,17 +53,17 @@ impl Member {
     /// The tests that ran and failed.
     fn failures(&self) -> impl Iterator<Item = &GradedTest> {
         let tests = self.results.iter().flat_map(|results| &results.tests);
-        tests.filter(|test| test.status == Status::Failed && test.known > 0)
+        tests.filter(|test| test.status == TestStatus::Failed && test.known > 0)
     }
 
     /// Each broken rule with its test, and each failure without a rule. Early releases stored no rules.
     fn reasons(&self) -> impl Iterator<Item = (&GradedTest, Reason)> {
         let tests = self.results.iter().flat_map(|results| &results.tests);
         let rules = tests.flat_map(|test| {
-            test.breaches.iter().filter_map(move |it| Some((test, Reason::Rule(it.example.rule.clone()?))))
+            test.violations.iter().filter_map(move |it| Some((test, Reason::Rule(it.example.rule.clone()?))))
         });
         let lacks_rule = |test: &&GradedTest| {
-            !test.breaches.iter().any(|it| test.failed_by(&it.key) && it.example.rule.is_some())
+            !test.violations.iter().any(|it| test.failed_by(&it.key) && it.example.rule.is_some())
         };
         rules.chain(self.failures().filter(lacks_rule).map(|test| (test, Reason::of(test))))
     }
@@ -214,7 +214,7 @@ mod tests {
             r#"[{"key": "k", "seed": 1, "headline": "", "rule": "one-vote", "is_deducted": false}]"#;
         let mut members = ["amy-1", "amy-2", "bob"].map(|name| failing(name, name, 3));
         for test in members.iter_mut().flat_map(|it| &mut it.results).flat_map(|it| &mut it.tests) {
-            (test.cause, test.breaches) = (Some("k".into()), serde_json::from_str(violation).unwrap());
+            (test.cause, test.violations) = (Some("k".into()), serde_json::from_str(violation).unwrap());
         }
         let text = class(members, Some(roster::tests::roster(&["amy", "bob"]))).common_causes();
         assert!(text.contains("| 2 | rule one-vote |") && !text.contains("at index"), "{text}");
@@ -228,7 +228,7 @@ mod tests {
         assert_eq!(alike(&a.causes(), &a.causes()), (1.0, 4, 4));
         // Two submissions without failures are not alike.
         let good = member("d", |results| {
-            results.tests.iter_mut().for_each(|test| test.status = Status::Passed);
+            results.tests.iter_mut().for_each(|test| test.status = TestStatus::Passed);
         });
         assert_eq!(alike(&good.causes(), &good.causes()), (0.0, 0, 0));
         let text = class([a, b, c, good], None).markdown();

@@ -14,7 +14,7 @@ use crate::class::deadlines::late::tests::deadline;
 use crate::class::roster::tests::roster_with;
 use crate::intake::policy::{Policy, Published, Visibility};
 use crate::report::formats::{self, Format};
-use crate::runs::results::{GradedTest, Results, State, Status, number, total};
+use crate::runs::results::{GradeState, GradedTest, Results, TestStatus, number, total};
 
 const RULES: [&str; 4] = ["commit-rule", "heartbeats", "log-matching", "step-down"];
 
@@ -42,20 +42,20 @@ fn random_test(random: &mut Random, name: &str, lab: &str, points: f64) -> Grade
     for rule in RULES.into_iter().filter(|_| random.below(3) == 0) {
         let violation =
             json!({ "key": rule, "seed": 1, "rule": rule, "headline": "wrong", "is_deducted": true });
-        test.breaches.push(serde_json::from_value::<ViolationSummary>(violation).unwrap());
+        test.violations.push(serde_json::from_value::<ViolationSummary>(violation).unwrap());
     }
     test.headline.clear();
-    (test.status, test.points) = (Status::Passed, points);
+    (test.status, test.points) = (TestStatus::Passed, points);
     if random.below(4) == 0 {
         // Without a violation, it fails like a test that has used up its time.
-        test.cause = test.breaches.last().map(|violation| violation.key.clone());
-        (test.status, test.points) = (Status::Failed, 0.0);
+        test.cause = test.violations.last().map(|violation| violation.key.clone());
+        (test.status, test.points) = (TestStatus::Failed, 0.0);
     }
     test
 }
 
 fn random_results(random: &mut Random) -> Results {
-    let mut results = Results { state: State::Graded, ..Results::unfinished("lab", "amy") };
+    let mut results = Results { state: GradeState::Graded, ..Results::unfinished("lab", "amy") };
     results.published = Some(Published { first: 1, count: 1 });
     for lab in ["2A", "2B"] {
         // With 8 or 16 tests, many sums lie exactly between two hundredths.

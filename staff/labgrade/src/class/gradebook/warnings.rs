@@ -86,7 +86,7 @@ mod tests {
     use super::*;
     use crate::class::deadlines::late::tests::deadline;
     use crate::class::roster;
-    use crate::runs::results::{State, Status};
+    use crate::runs::results::{GradeState, TestStatus};
 
     /// Regression test: each uploaded file was graded separately, and students with correct work got a
     /// zero without a warning.
@@ -94,8 +94,8 @@ mod tests {
     fn a_misread_export_causes_a_warning() {
         let refused = |name: &str| {
             member(name, |results| {
-                results.state = State::Graded;
-                results.tests.iter_mut().for_each(|test| (test.status, test.known) = (Status::Failed, 0));
+                results.state = GradeState::Graded;
+                results.tests.iter_mut().for_each(|test| (test.status, test.known) = (TestStatus::Failed, 0));
             })
         };
         let four = || ["amy-1", "amy-2", "bob-1", "bob-2"].map(refused);
@@ -108,7 +108,7 @@ mod tests {
         );
         assert!(class(four(), roster()).markdown().contains(&format!("**{MISREAD}**\n\n- 4 of 4 ")));
         // One submission ran.
-        let ran = || member("amy-1", |results| results.state = State::Graded);
+        let ran = || member("amy-1", |results| results.state = GradeState::Graded);
         assert_eq!(class([ran(), refused("amy-2"), refused("bob-1")], roster()).warnings(), [""; 0]);
         assert_eq!(
             class([ran(), refused("eve")], roster()).warnings(),
@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn an_extension_without_effect_causes_a_warning() {
         let roster = roster::tests::roster(&["Name|Grade|Extension", "Amy||2025-12-03"]);
-        let members = vec![member("amy", |results| results.state = State::Graded)];
+        let members = vec![member("amy", |results| results.state = GradeState::Graded)];
         let class = Class::new(members, Some(roster), Some(deadline(1.0, None))).unwrap();
         assert!(class.warnings().concat().contains("the extension of Amy ends before"));
     }

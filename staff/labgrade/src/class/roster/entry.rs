@@ -15,7 +15,7 @@ use jiff::civil::DateTime;
 
 /// A file or directory in the directory of a class.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct ExportEntry {
     pub(crate) sender: Sender,
     /// The time of the attempt, in the time zone of the course system. Blackboard and Brightspace have it in the name.
     pub(crate) handed_in: Option<DateTime>,
@@ -55,10 +55,10 @@ impl Sender {
     }
 }
 
-impl Entry {
-    pub(crate) fn of(name: &str, is_directory: bool) -> Entry {
+impl ExportEntry {
+    pub(crate) fn of(name: &str, is_directory: bool) -> ExportEntry {
         let known = [brightspace, canvas, moodle, blackboard].into_iter().find_map(|system| system(name));
-        let mut entry = known.unwrap_or(Entry {
+        let mut entry = known.unwrap_or(ExportEntry {
             sender: Sender::Unknown(name.to_owned()),
             handed_in: None,
             is_late: false,
@@ -77,7 +77,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// `name_[LATE_]userid_fileid_filename`. The first number is the user's ID, since Canvas removes `_12_` from names.
-fn canvas(name: &str) -> Option<Entry> {
+fn canvas(name: &str) -> Option<ExportEntry> {
     let parts: Vec<&str> = name.split('_').collect();
     let anonymous = parts.iter().take(2).position(|part| *part == "anon").map(|place| place + 1);
     let user = anonymous.or_else(|| parts.iter().position(|part| is_number(part)))?;
@@ -95,16 +95,16 @@ fn canvas(name: &str) -> Option<Entry> {
         return None;
     }
     let sender = Sender::Canvas { name, id: (*id).to_owned() };
-    Some(Entry { sender, handed_in: None, is_late, file, is_comment })
+    Some(ExportEntry { sender, handed_in: None, is_late, file, is_comment })
 }
 
 /// `name_number_assignsubmission_kind`, followed by nothing, `_`, or `_filename`.
-fn moodle(name: &str) -> Option<Entry> {
+fn moodle(name: &str) -> Option<ExportEntry> {
     let (who, what) = name.split_once("_assignsubmission_")?;
     let (kind, called) = what.split_once('_').unwrap_or((what, ""));
     // Moodle's default group has no number.
     let (name, id) = who.rsplit_once('_').filter(|(_, id)| is_number(id)).unwrap_or((who, ""));
-    Some(Entry {
+    Some(ExportEntry {
         sender: Sender::Moodle { name: name.to_owned(), id: id.to_owned() },
         handed_in: None,
         is_late: false,
@@ -114,12 +114,12 @@ fn moodle(name: &str) -> Option<Entry> {
 }
 
 /// `title_user_attempt_time`, followed by `.txt` or `_filename`.
-fn blackboard(name: &str) -> Option<Entry> {
+fn blackboard(name: &str) -> Option<ExportEntry> {
     const TIME: &str = "2026-12-01-10-11-12";
     let (title_and_user, after) = name.rsplit_once("_attempt_")?;
     let (time, rest) = after.split_at_checked(TIME.len())?;
     let handed_in = DateTime::strptime("%Y-%m-%d-%H-%M-%S", time).ok()?;
-    Some(Entry {
+    Some(ExportEntry {
         sender: Sender::Blackboard { title_and_user: title_and_user.to_owned() },
         handed_in: Some(handed_in),
         is_late: false,
@@ -129,7 +129,7 @@ fn blackboard(name: &str) -> Option<Entry> {
 }
 
 /// `user-assignment - name - time`, followed by nothing or ` - filename`. Only an English time is read.
-fn brightspace(name: &str) -> Option<Entry> {
+fn brightspace(name: &str) -> Option<ExportEntry> {
     let parts: Vec<&str> = name.split(" - ").collect();
     parts[0].split_once('-').filter(|(user, assignment)| is_number(user) && is_number(assignment))?;
     let has_year =
@@ -141,7 +141,7 @@ fn brightspace(name: &str) -> Option<Entry> {
         };
         DateTime::strptime("%b %d, %Y %I%M %p", format!("{month} {day} {year} {clock:0>4} {half}")).ok()
     };
-    Some(Entry {
+    Some(ExportEntry {
         sender: Sender::Brightspace {
             name: parts[1..at].join(" - "),
             attempt: format!("{} {}", parts[0], parts[at]),
@@ -157,8 +157,8 @@ fn brightspace(name: &str) -> Option<Entry> {
 mod tests {
     use super::*;
 
-    fn file(name: &str) -> Entry {
-        Entry::of(name, false)
+    fn file(name: &str) -> ExportEntry {
+        ExportEntry::of(name, false)
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use super::columns::terms;
-use super::entry::{Entry, Sender};
+use super::entry::{ExportEntry, Sender};
 use super::identity::Key;
 use super::matches::{ByName, by_name};
 use super::owners::Owners;
@@ -25,7 +25,7 @@ const CHANCE: usize = 5;
 /// A submission, as far as its name tells.
 pub(crate) struct Named<'a> {
     pub(crate) name: &'a str,
-    pub(crate) entry: &'a Entry,
+    pub(crate) entry: &'a ExportEntry,
 }
 
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::dates::Order;
+use super::dates::DateOrder;
 use super::lengths::Unit;
 use super::scale::parse_maximum;
 use crate::intake::policy::DeductedBy;
@@ -65,7 +65,7 @@ pub(crate) struct RosterArgs {
     pub(crate) keep_points: bool,
     /// The order of the numbers in the roster's dates, if the dates themselves do not show it
     #[arg(long, value_name = "ORDER")]
-    pub(crate) date_order: Option<Order>,
+    pub(crate) date_order: Option<DateOrder>,
     /// Which submission counts if a student has several [default: best]
     #[arg(long, value_name = "RULE")]
     pub(crate) counts: Option<Rule>,

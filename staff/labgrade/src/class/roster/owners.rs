@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lab::course::labs::Package;
 
 use super::columns::is_one_of;
-use super::entry::{Entry, Sender};
+use super::entry::{ExportEntry, Sender};
 use super::identity::{Key, without_point};
 use super::{Roster, plain};
 use crate::intake::unpack::ARCHIVES;
@@ -47,7 +47,7 @@ pub(crate) struct Owners<'a> {
 
 impl<'a> Owners<'a> {
     /// Only the columns of `keys` identify students.
-    pub(crate) fn new(roster: &'a Roster, entries: &[&Entry], keys: &[Key]) -> Owners<'a> {
+    pub(crate) fn new(roster: &'a Roster, entries: &[&ExportEntry], keys: &[Key]) -> Owners<'a> {
         let students = 0..roster.students.len();
         let index = |texts: &dyn Fn(usize) -> BTreeSet<String>| {
             let mut index = Index::new();
@@ -98,7 +98,7 @@ impl<'a> Owners<'a> {
 
     /// The students who handed in an entry, as indices into the roster. For a team these are all its members.
     /// Empty if the name matches no row or several.
-    pub(crate) fn of(&self, entry: &Entry) -> Vec<usize> {
+    pub(crate) fn of(&self, entry: &ExportEntry) -> Vec<usize> {
         match &entry.sender {
             Sender::Canvas { name, id } => self.by_name_and_id(name, id, true),
             Sender::Moodle { name, id } => self.by_name_and_id(name, id, false),
@@ -125,7 +125,7 @@ impl<'a> Owners<'a> {
     }
 
     /// The column in which these students have the number that the course system has put into the entry's name.
-    pub(super) fn column_of_number(&self, entry: &Entry, students: &[usize]) -> Option<usize> {
+    pub(super) fn column_of_number(&self, entry: &ExportEntry, students: &[usize]) -> Option<usize> {
         let (column, number) = match &entry.sender {
             Sender::Canvas { id, .. } | Sender::Moodle { id, .. } => (self.ids?, id.as_str()),
             Sender::Unknown(name) => (self.submissions?, self.of_gradescope(name)?),
@@ -172,7 +172,7 @@ impl<'a> Owners<'a> {
 
     /// Finds the column whose numbers match those of the entries, for most students with the same name.
     /// Returns `None` if the roster comes from another system, or from another assignment in Moodle.
-    fn column_of_ids(&self, entries: &[&Entry]) -> Option<usize> {
+    fn column_of_ids(&self, entries: &[&ExportEntry]) -> Option<usize> {
         let students = 0..self.roster.students.len();
         // The number of each entry, with the students who have its name.
         let mut named: Vec<(&str, Vec<usize>)> = Vec::new();
@@ -208,10 +208,10 @@ impl<'a> Owners<'a> {
     fn by_name_and_id(&self, name: &str, id: &str, by_id_alone: bool) -> Vec<usize> {
         let with_id = if id.is_empty() { Vec::new() } else { found(&self.by_id, id) };
         let named = self.named(name, id);
-        if let [one] = with_id[..] {
-            if named.contains(&one) || self.is_behind_team(one, name) {
-                return with_id;
-            }
+        if let [one] = with_id[..]
+            && (named.contains(&one) || self.is_behind_team(one, name))
+        {
+            return with_id;
         }
         let team = found(&self.by_team, &plain(name));
         if !team.is_empty() {
@@ -352,7 +352,7 @@ mod tests {
 
     /// The owners of all submissions of a class.
     fn owners(roster: &Roster, names: &[&str]) -> Vec<Vec<usize>> {
-        let entries = Vec::from_iter(names.iter().map(|name| Entry::of(name, false)));
+        let entries = Vec::from_iter(names.iter().map(|name| ExportEntry::of(name, false)));
         let members = Vec::from_iter(names.iter().zip(&entries).map(|(name, entry)| Named { name, entry }));
         Matching::of(roster, &members).unwrap().senders.into_iter().map(|(students, _)| students).collect()
     }

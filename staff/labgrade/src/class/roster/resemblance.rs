@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Roster;
 use super::columns::terms;
-use super::entry::Entry;
+use super::entry::ExportEntry;
 use super::owners::is_identifying;
 
 /// Shorter parts of names occur in logins by chance.
@@ -27,7 +27,7 @@ impl Resemblance {
     }
 
     /// The students with the most words at the beginning or the end of the entry's words, as Amy Lee for `alee`.
-    pub(crate) fn of(&self, entry: &Entry) -> Vec<usize> {
+    pub(crate) fn of(&self, entry: &ExportEntry) -> Vec<usize> {
         let words = terms(entry.sender.name());
         let mut parts = BTreeSet::new();
         for word in words.iter().filter(|word| is_identifying(word)) {

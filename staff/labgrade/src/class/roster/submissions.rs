@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use fs_err as fs;
 
-use super::entry::{Entry, Sender};
-use crate::intake::unpack::{Part, SubmissionSource};
+use super::entry::{ExportEntry, Sender};
+use crate::intake::unpack::{SubmissionSource, SubmittedPart};
 use crate::support::private;
 
 /// Files of operating systems; the tables of a batch, which may have been copied there; and the lists in the
@@ -30,10 +30,11 @@ pub(crate) fn submissions(
     paths.retain(|path| !is_other(path));
     paths.sort();
     let all = joined(paths);
-    if let [only] = &all[..] {
-        if is_gradescopes_export(&only.name) && only.parts[0].path.is_dir() {
-            return submissions(&only.parts[0].path, out, is_other);
-        }
+    if let [only] = &all[..]
+        && is_gradescopes_export(&only.name)
+        && only.parts[0].path.is_dir()
+    {
+        return submissions(&only.parts[0].path, out, is_other);
     }
     let mut submissions = BTreeMap::new();
     for mut handed_in in all {
@@ -72,15 +73,15 @@ pub(crate) fn outside(class: &Path, out: &Path, option: &str) -> io::Result<()> 
 /// identifies the sender.
 fn joined(paths: Vec<PathBuf>) -> Vec<SubmissionSource> {
     let mut all = Vec::new();
-    let mut by_sender: BTreeMap<_, Vec<(bool, String, Part)>> = BTreeMap::new();
+    let mut by_sender: BTreeMap<_, Vec<(bool, String, SubmittedPart)>> = BTreeMap::new();
     for path in paths {
         // Replaces bytes that are not UTF-8.
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         if name.starts_with('.') || NO_SUBMISSIONS.split(' ').any(|it| it == name) {
             continue;
         }
-        let entry = Entry::of(&name, path.is_dir());
-        let part = Part { path, called: entry.file.unwrap_or_else(|| name.clone()) };
+        let entry = ExportEntry::of(&name, path.is_dir());
+        let part = SubmittedPart { path, called: entry.file.unwrap_or_else(|| name.clone()) };
         match entry.sender {
             Sender::Unknown(_) => all.push(SubmissionSource { name, parts: vec![part], committed: None }),
             sender => {

@@ -1,7 +1,7 @@
 //! The line that `batch` and `merge` print for a submission.
 
 use crate::record::sum::Sum;
-use crate::runs::results::{Results, State, number};
+use crate::runs::results::{GradeState, Results, number};
 use crate::support::text::first_line;
 
 /// The points before and after, with the reasons. `None` if they are equal, unless the staff have forced the regrade.
@@ -42,12 +42,12 @@ pub(super) fn line(results: &Results) -> String {
     let sum = Sum::of(results);
     let points = format!("{} points", sum.total_text());
     match &results.state {
-        State::Graded => points,
-        State::Refused(why) if sum.points > 0.0 => format!("{points}; refused: {}", first_line(why)),
-        State::Refused(why) => format!("refused: {}", first_line(why)),
-        State::Unread(why) => format!("could not be read: {}", first_line(why)),
-        State::Incomplete => format!("{points}; some tests were not judged"),
-        State::Unfinished => "the grader did not finish".to_owned(),
+        GradeState::Graded => points,
+        GradeState::Refused(why) if sum.points > 0.0 => format!("{points}; refused: {}", first_line(why)),
+        GradeState::Refused(why) => format!("refused: {}", first_line(why)),
+        GradeState::Unread(why) => format!("could not be read: {}", first_line(why)),
+        GradeState::Incomplete => format!("{points}; some tests were not judged"),
+        GradeState::Unfinished => "the grader did not finish".to_owned(),
     }
 }
 
@@ -62,6 +62,9 @@ mod tests {
     fn only_final_grades_are_adjusted() {
         let adjustments = vec![Adjustment { points: 3.0, reason: "one underflow".into() }];
         let results = |state| Results { state, adjustments: adjustments.clone(), ..example() };
-        assert_eq!([State::Graded, State::Incomplete].map(|state| points(&results(state))), ["5", "2"]);
+        assert_eq!(
+            [GradeState::Graded, GradeState::Incomplete].map(|state| points(&results(state))),
+            ["5", "2"]
+        );
     }
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use super::lines::change;
-use super::plan::{Plan, Shard};
+use super::plan::{Shard, ShardPlan};
 use super::summary::{ask, class_of, conclude, retire_gradebook, without_controls};
 use crate::class::deadlines::late::Lateness;
 use crate::class::gradebook::questions::Assignment;
@@ -14,7 +14,7 @@ use crate::class::gradebook::{Class, Member};
 use crate::class::roster::{Roster, RosterArgs};
 use crate::record::stored;
 use crate::report::folder;
-use crate::runs::results::{Results, State};
+use crate::runs::results::{GradeState, Results};
 use crate::support::private;
 use crate::support::text::printable;
 
@@ -48,7 +48,7 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     args.roster.check_hand_back(&args.out)?;
     let mut plans = Vec::new();
     for from in &args.from {
-        plans.extend(Plan::read(from)?);
+        plans.extend(ShardPlan::read(from)?);
     }
     let (at, first) = plans.first().ok_or_else(|| {
         io::Error::other(format!(
@@ -67,7 +67,7 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     }
     let mut plan = first.clone();
     private::create_results(&args.out)?;
-    let mut of_output = Plan::read(&args.out)?;
+    let mut of_output = ShardPlan::read(&args.out)?;
     if of_output.iter().any(|(_, other)| {
         (&other.graded_with, &other.points_digest) != (&plan.graded_with, &plan.points_digest)
     }) {
@@ -79,7 +79,7 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     }
     let earlier = [&of_output[..], &plans].concat();
     plan.inherit(&args.roster, &earlier)?;
-    let remembered = Plan::remember(&args.roster, &earlier)?;
+    let remembered = ShardPlan::remember(&args.roster, &earlier)?;
     let options = remembered.options(&args.roster)?;
     let roster = remembered.roster(&options)?;
     // The plans of earlier releases have no roster. Until the staff give one, the stored deductions count.
@@ -105,7 +105,7 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     // next batch would not renew that.
     of_output.retain(|(_, it)| it.shard.of == plan.shard.of);
     for shard in of_output.iter().map(|(_, it)| it.shard).chain(of_output.is_empty().then_some(plan.shard)) {
-        Plan { shard, ..plan.clone() }.write(&args.out)?;
+        ShardPlan { shard, ..plan.clone() }.write(&args.out)?;
     }
     for member in &mut class.members {
         let Some(results) = member.results.take() else { continue };
@@ -128,9 +128,9 @@ fn prepare(
     args: &Args,
     options: &RosterArgs,
     roster: Option<Roster>,
-    of_batch: &Plan,
+    of_batch: &ShardPlan,
     chosen: &BTreeMap<String, PathBuf>,
-    plan: &mut Plan,
+    plan: &mut ShardPlan,
 ) -> io::Result<Class> {
     ask(&plan.questions_about_files())?;
     let mut class = class_of(plan, roster, options, &args.out, |name| stored::read(&chosen[name]))?;
@@ -151,7 +151,7 @@ fn prepare(
 }
 
 /// Returns an error if a clone has another deadline than the one by which its batch chose the commit that counts.
-fn check_commits(class: &Class, of_batch: &Plan) -> io::Result<()> {
+fn check_commits(class: &Class, of_batch: &ShardPlan) -> io::Result<()> {
     let options_of_batch = of_batch.remembered.clone().unwrap_or_default().options(&RosterArgs::default())?;
     let had_deadline = of_batch.deadline_to_apply(&options_of_batch).is_some();
     let has_other_deadline = |member: &&Member| match of_batch.late_clones.get(&member.name) {
@@ -173,10 +173,10 @@ fn check_commits(class: &Class, of_batch: &Plan) -> io::Result<()> {
 }
 
 /// The folder with the most complete results of a submission. Of equally complete ones, that is the last.
-fn choose(args: &Args, plan: &Plan, name: &str) -> PathBuf {
+fn choose(args: &Args, plan: &ShardPlan, name: &str) -> PathBuf {
     let read = |at: PathBuf| Some((stored::read(&at).filter(|it| it.graded_with == plan.graded_with)?, at));
     let mut all = Vec::from_iter(args.from.iter().filter_map(|from| read(from.join(name))));
-    all.sort_by_key(|(it, _)| (it.is_final(), it.state == State::Incomplete));
+    all.sort_by_key(|(it, _)| (it.is_final(), it.state == GradeState::Incomplete));
     let Some((best, at)) = all.pop() else { return args.out.join(name) };
     let differs = |it: &Results| it.handed_in != best.handed_in || it.points() != best.points();
     for (_, other) in all.iter().filter(|(it, _)| it.is_final() && differs(it)) {

@@ -6,7 +6,7 @@
 //! late submission costs only its own time.
 //!
 //! Several machines share a class with `--shard`: the first of four machines takes the first, fifth and ninth
-//! submission by name, and so on. Each machine writes a [`Plan`], from which `merge` knows which results to
+//! submission by name, and so on. Each machine writes a [`ShardPlan`], from which `merge` knows which results to
 //! expect. Starting the machines is not the grader's job: `staff/labgrade/cluster` has scripts for Slurm and
 //! Kubernetes.
 
@@ -24,7 +24,7 @@ use std::process::ExitCode;
 
 use lab::grading::rounding::total;
 
-use super::options::Rules;
+use super::options::GradingArgs;
 use crate::class::deadlines::clones::{Clone, Clones};
 use crate::class::deadlines::commits;
 use crate::class::deadlines::late::Deadline;
@@ -37,14 +37,14 @@ use crate::record::stored;
 use crate::report::folder;
 use crate::report::formats::Format;
 use crate::runs::results::Results;
-use crate::runs::session::{Session, Watch};
+use crate::runs::session::{GradingSession, Watch};
 use crate::support::lock::lock_soon;
 use crate::support::moment::Moment;
 use crate::support::private;
 use crate::support::progress::ProgressLine;
 use crate::support::text::printable;
 use lines::{change, line};
-use plan::{Plan, Shard};
+use plan::{Shard, ShardPlan};
 use summary::{ask, class_of, conclude, exit_code, has_gradebook, retire_gradebook, without_controls};
 
 /// Grades a class of submissions
@@ -84,7 +84,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     roster: RosterArgs,
     #[command(flatten)]
-    rules: Rules,
+    rules: GradingArgs,
 }
 
 /// Runs `labgrade batch`. Returns an error if grading could not begin.
@@ -93,10 +93,10 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 }
 
 fn batch(args: &Args) -> io::Result<ExitCode> {
-    let earlier = if args.out.is_dir() { Plan::read(&args.out)? } else { Vec::new() };
+    let earlier = if args.out.is_dir() { ShardPlan::read(&args.out)? } else { Vec::new() };
     let mut given = args.roster.clone();
     given.as_of = args.as_of.map(Moment::to_rfc3339);
-    let remembered = Plan::remember(&given, &earlier)?;
+    let remembered = ShardPlan::remember(&given, &earlier)?;
     let options = remembered.options(&given)?;
     let roster = remembered.roster(&options)?;
     // The roster may be in the directory of the class.
@@ -109,7 +109,7 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     clones.notes.iter().for_each(|note| println!("{}", printable(note)));
     let _alone = lock(&args.out, args.shard)?;
     let session = args.rules.open_for_submissions()?;
-    let mut plan = Plan {
+    let mut plan = ShardPlan {
         shard: args.shard,
         graded_with: session.graded_with.clone(),
         points_digest: session.policy.points_digest()?,
@@ -180,7 +180,7 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
 
 /// Returns an error if an earlier release has written a gradebook from a roster that these results do not remember.
 /// Its extensions would be lost.
-fn check_roster_is_not_lost(args: &Args, earlier: &[(PathBuf, Plan)]) -> io::Result<()> {
+fn check_roster_is_not_lost(args: &Args, earlier: &[(PathBuf, ShardPlan)]) -> io::Result<()> {
     let is_lost = earlier.iter().any(|(_, plan)| plan.remembered.is_none() && plan.deadline.is_some());
     if is_lost && has_gradebook(&args.out) && !remembered::is_withdrawn(&args.roster, "roster") {
         return Err(io::Error::other(format!(
@@ -198,9 +198,9 @@ fn prepare(
     args: &Args,
     options: &RosterArgs,
     roster: Option<Roster>,
-    session: &Session,
+    session: &GradingSession,
     clones: &Clones,
-    plan: &mut Plan,
+    plan: &mut ShardPlan,
 ) -> io::Result<Class> {
     let policy = &session.policy;
     // A shard without --roster leaves the questions to `merge`, which may get one.
@@ -255,7 +255,7 @@ fn forced(args: &Args, class: &Class) -> io::Result<Vec<String>> {
 }
 
 struct Grader {
-    session: Session,
+    session: GradingSession,
     formats: Vec<Format>,
     forced: Vec<String>,
     is_shard: bool,

@@ -29,7 +29,7 @@ pub(super) struct Shard {
 
 /// The task of a shard, written before the first submission is graded.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Plan {
+pub(super) struct ShardPlan {
     pub(super) shard: Shard,
     pub(super) graded_with: String,
     /// A digest of the points and the visibility of tests.
@@ -85,9 +85,9 @@ impl Shard {
     }
 }
 
-impl Plan {
+impl ShardPlan {
     /// Joins the options of this command with those that `earlier` plans remember.
-    pub(super) fn remember(given: &RosterArgs, earlier: &[(PathBuf, Plan)]) -> io::Result<Remembered> {
+    pub(super) fn remember(given: &RosterArgs, earlier: &[(PathBuf, ShardPlan)]) -> io::Result<Remembered> {
         let remembered =
             earlier.iter().filter_map(|(at, plan)| Some((at.as_path(), plan.remembered.as_ref()?)));
         let stored_scale =
@@ -138,13 +138,17 @@ impl Plan {
 
     /// Takes the adjustments and the directory for reports from the options, or else from earlier plans. Returns an
     /// error if those have different adjustments.
-    pub(super) fn inherit(&mut self, options: &RosterArgs, earlier: &[(PathBuf, Plan)]) -> io::Result<()> {
+    pub(super) fn inherit(
+        &mut self,
+        options: &RosterArgs,
+        earlier: &[(PathBuf, ShardPlan)],
+    ) -> io::Result<()> {
         let hand_back = options.hand_back.as_ref().map(std::path::absolute).transpose()?;
         self.hand_back = hand_back.or_else(|| earlier.iter().find_map(|(_, plan)| plan.hand_back.clone()));
         self.adjustments = match &options.adjustments {
             Some(file) => Some(Adjustments::read(&std::path::absolute(file)?)?),
             None if is_withdrawn(options, ADJUSTMENTS) => None,
-            None => Plan::kept_adjustments(earlier)?,
+            None => ShardPlan::kept_adjustments(earlier)?,
         };
         for (at, plan) in earlier {
             let (Some(table), Some(mut kept)) = (&mut self.adjustments, plan.adjustments.clone()) else {
@@ -156,7 +160,7 @@ impl Plan {
         Ok(())
     }
 
-    fn kept_adjustments(earlier: &[(PathBuf, Plan)]) -> io::Result<Option<Adjustments>> {
+    fn kept_adjustments(earlier: &[(PathBuf, ShardPlan)]) -> io::Result<Option<Adjustments>> {
         let mut kept =
             earlier.iter().filter_map(|(at, plan)| Some((at.display(), plan.adjustments.as_ref()?)));
         let Some((at, first)) = kept.next() else { return Ok(None) };
@@ -177,8 +181,8 @@ impl Plan {
     /// only that one had a policy.
     pub(super) fn check_may_replace(&self, out: &Path) -> io::Result<()> {
         let at = self.path(out);
-        let before = fs::read(&at).ok().and_then(|text| serde_json::from_slice::<Plan>(&text).ok());
-        let is_other = |before: &Plan| !before.class.iter().any(|name| self.class.contains(name));
+        let before = fs::read(&at).ok().and_then(|text| serde_json::from_slice::<ShardPlan>(&text).ok());
+        let is_other = |before: &ShardPlan| !before.class.iter().any(|name| self.class.contains(name));
         if before.as_ref().is_some_and(is_other) {
             return Err(io::Error::other(format!(
                 "{} holds the results of other submissions: give these a directory of their own by --out, or delete {}",
@@ -198,7 +202,7 @@ impl Plan {
     /// Writes the plan, and removes those for another number of parts, with which it could not be merged.
     pub(super) fn write(&self, out: &Path) -> io::Result<()> {
         private::write(&self.path(out), serde_json::to_string_pretty(self)?)?;
-        for (at, _) in Plan::read(out)?.iter().filter(|(_, plan)| plan.shard.of != self.shard.of) {
+        for (at, _) in ShardPlan::read(out)?.iter().filter(|(_, plan)| plan.shard.of != self.shard.of) {
             // Another shard may have just removed it.
             let _ = fs::remove_file(at);
         }
@@ -206,7 +210,7 @@ impl Plan {
     }
 
     /// The first difference that shows that two plans do not belong together, if there is one.
-    pub(super) fn differs_from(&self, other: &Plan) -> Option<String> {
+    pub(super) fn differs_from(&self, other: &ShardPlan) -> Option<String> {
         if self.shard.of != other.shard.of {
             return Some(format!(
                 "the class has {} parts in one and {} parts in the other",
@@ -224,14 +228,15 @@ impl Plan {
         if self.late_clones != other.late_clones {
             return Some("they had different commits or extensions".to_owned());
         }
-        let only =
-            |one: &Plan, other: &Plan| one.class.iter().find(|name| !other.class.contains(name)).cloned();
+        let only = |one: &ShardPlan, other: &ShardPlan| {
+            one.class.iter().find(|name| !other.class.contains(name)).cloned()
+        };
         let only = only(self, other).or_else(|| only(other, self))?;
         Some(format!("they had different submissions: only one of them had {only:?}"))
     }
 
     /// Reads all plans in a directory, each with its path.
-    pub(super) fn read(from: &Path) -> io::Result<Vec<(PathBuf, Plan)>> {
+    pub(super) fn read(from: &Path) -> io::Result<Vec<(PathBuf, ShardPlan)>> {
         let mut plans = Vec::new();
         for entry in fs::read_dir(from)? {
             let path = entry?.path();

@@ -14,7 +14,7 @@ use crate::class::roster::{Roster, RosterArgs};
 const ROSTER: &str = "roster";
 const MATCHES: &str = "matches";
 const SCALE: &str = "scale";
-/// [`Plan`](super::plan::Plan) keeps this table itself.
+/// [`ShardPlan`](super::plan::ShardPlan) keeps this table itself.
 pub(super) const ADJUSTMENTS: &str = "adjustments";
 /// The options that have an effect without a roster.
 const WITHOUT_ROSTER: [&str; 4] = ["as-of", "deducted-by", "scale-to", "keep-points"];

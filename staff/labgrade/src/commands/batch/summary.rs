@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{fs, io};
 
-use super::plan::Plan;
+use super::plan::ShardPlan;
 use crate::class::gradebook::import_warnings::IMPORT;
 use crate::class::gradebook::warnings::{DOUBTFUL, MISREAD, UNGRADED};
 use crate::class::gradebook::{Class, Member};
@@ -41,7 +41,7 @@ pub(super) fn has_gradebook(out: &Path) -> bool {
 /// The class of a plan, with its adjustments, and the results that were graded by the plan's rules. `out` has
 /// the results of the command before.
 pub(super) fn class_of(
-    plan: &mut Plan,
+    plan: &mut ShardPlan,
     roster: Option<Roster>,
     options: &RosterArgs,
     out: &Path,
@@ -71,7 +71,7 @@ impl Class {
     }
 
     /// Lists the files of earlier commands that this one cannot renew.
-    fn find_stale(&mut self, plan: &Plan, out: &Path, options: &RosterArgs) -> io::Result<()> {
+    fn find_stale(&mut self, plan: &ShardPlan, out: &Path, options: &RosterArgs) -> io::Result<()> {
         let mut stale = Vec::new();
         if self.keeps_gradebook {
             stale.push((out.join(GRADEBOOK), "give --roster to renew it"));
@@ -100,7 +100,7 @@ impl Class {
 /// Writes the files about the whole class and prints a summary.
 pub(super) fn conclude(
     mut class: Class,
-    plan: &Plan,
+    plan: &ShardPlan,
     out: &Path,
     options: &RosterArgs,
 ) -> io::Result<ExitCode> {

@@ -11,7 +11,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::report::view::StudentView;
-use crate::runs::results::Status;
+use crate::runs::results::TestStatus;
 
 pub(super) fn render(view: &StudentView) -> String {
     let labs = &view.labs;
@@ -23,7 +23,7 @@ pub(super) fn render(view: &StudentView) -> String {
         let tests = view.rows.iter().filter(|test| test.lab.unwrap_or(labs[0].0) == lab);
         scores.insert(lab.name().into(), json!(view.required_score(points)));
         let stage = tests.map(|test| {
-            let passed = test.status == Status::Passed;
+            let passed = test.status == TestStatus::Passed;
             let verdict = match (passed, test.warnings.is_empty()) {
                 // A plain value is shown without a mark.
                 _ if !test.has_verdict() => json!(test.line()),
@@ -46,11 +46,11 @@ pub(super) fn render(view: &StudentView) -> String {
 mod tests {
     use super::*;
     use crate::runs::results::tests::example;
-    use crate::runs::results::{Results, State};
+    use crate::runs::results::{GradeState, Results};
 
     #[test]
     fn the_last_two_lines_are_feedback_and_scores() {
-        let text = render(&StudentView::of(&Results { state: State::Graded, ..example() }));
+        let text = render(&StudentView::of(&Results { state: GradeState::Graded, ..example() }));
         let lines: Vec<&str> = text.lines().rev().take(2).collect();
         let scores: Value = serde_json::from_str(lines[0]).unwrap();
         assert_eq!(scores, json!({ "scores": { "2B": 2.0 } }));
@@ -61,7 +61,7 @@ mod tests {
         assert_eq!(failed["passed"], false);
         assert!(failed["hint"].as_str().unwrap().contains("29 of 30"));
         assert!(feedback["2B"]["count_2B"].is_string(), "it was not judged");
-        for state in [State::Unfinished, State::Incomplete] {
+        for state in [GradeState::Unfinished, GradeState::Incomplete] {
             let text = render(&StudentView::of(&Results { state, ..example() }));
             assert!(
                 text.ends_with("{\"scores\":{\"2B\":0.0}}\n") && text.contains("grader or its host"),

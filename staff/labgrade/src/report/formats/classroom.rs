@@ -10,17 +10,17 @@
 use serde_json::{Value, json};
 
 use super::json::pretty;
-use crate::report::view::{Row, StudentView};
-use crate::runs::results::{State, Status};
+use crate::report::view::{ReportRow, StudentView};
+use crate::runs::results::{GradeState, TestStatus};
 
 pub(super) fn render(view: &StudentView) -> String {
     let status = match view.state {
-        State::Unfinished | State::Unread(_) | State::Incomplete => "error",
-        State::Refused(_) => "fail",
-        State::Graded if view.is_flawless() => "pass",
-        State::Graded => "fail",
+        GradeState::Unfinished | GradeState::Unread(_) | GradeState::Incomplete => "error",
+        GradeState::Refused(_) => "fail",
+        GradeState::Graded if view.is_flawless() => "pass",
+        GradeState::Graded => "fail",
     };
-    let unfinished = view.state == State::Unfinished;
+    let unfinished = view.state == GradeState::Unfinished;
     let mut tests: Vec<Value> = view.rows.iter().map(|test| test_of(test, unfinished)).collect();
     // The reporter adds in floating point. The last row absorbs its error, so that full marks are not 99.99999.
     if let Some((last, others)) = view.rows.split_last().filter(|_| !unfinished) {
@@ -50,11 +50,11 @@ pub(super) fn render(view: &StudentView) -> String {
     pretty(&value)
 }
 
-fn test_of(test: &Row, unfinished: bool) -> Value {
+fn test_of(test: &ReportRow, unfinished: bool) -> Value {
     let status = match test.status {
-        Status::Passed => "pass",
-        Status::Failed => "fail",
-        Status::NotRun | Status::NotJudged => "error",
+        TestStatus::Passed => "pass",
+        TestStatus::Failed => "fail",
+        TestStatus::NotRun | TestStatus::NotJudged => "error",
     };
     json!({
         "name": test.name,
@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn the_reporters_sum_of_rounded_scores_is_exact() {
         for count in 1..60 {
-            let mut results = Results { state: State::Graded, ..example() };
+            let mut results = Results { state: GradeState::Graded, ..example() };
             let mut test = results.tests[0].clone();
             (test.points, test.points_max) = (40.0 / count as f64, 40.0 / count as f64);
             results.tests = vec![test; count];
@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn a_plain_pass_names_the_release() {
         let mut results = Results::unfinished("a", "b");
-        results.state = State::Graded;
+        results.state = GradeState::Graded;
         results.release = Some("2001.1".to_owned());
         results.tests = vec![example().tests.remove(0)];
         let value = parsed(&results);
@@ -122,7 +122,7 @@ mod tests {
             (value["status"].clone(), value["tests"][0]["status"].clone())
         };
         assert_eq!(status(&results), (json!("error"), json!("error")));
-        results.state = State::Refused("no".into());
+        results.state = GradeState::Refused("no".into());
         assert_eq!(status(&results), (json!("fail"), json!("fail")));
     }
 }

@@ -11,8 +11,8 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::json::pretty;
-use crate::report::view::{Row, StudentView};
-use crate::runs::results::Status;
+use crate::report::view::{ReportRow, StudentView};
+use crate::runs::results::TestStatus;
 
 /// `variable` reads the runner's environment, which identifies the submission.
 pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<String>) -> String {
@@ -22,10 +22,10 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
     let rows = view.rows.iter().filter(|row| view.state.is_final() || row.has_verdict());
     let unit = if is_whole { 1.0 } else { 100.0 };
     let score = |points: f64| (view.required_score(points).max(0.0) * unit).round() as u64;
-    let test = |test: &Row| {
+    let test = |test: &ReportRow| {
         json!({
             "test-name": test.name,
-            "passed": test.status == Status::Passed,
+            "passed": test.status == TestStatus::Passed,
             "score": score(test.points.min(test.points_max)),
             "max-score": score(test.points_max),
             "output": test.text(),
@@ -62,7 +62,7 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
 mod tests {
     use super::*;
     use crate::runs::results::tests::example;
-    use crate::runs::results::{Adjustment, Results, State};
+    use crate::runs::results::{Adjustment, GradeState, Results};
 
     fn parsed(results: &Results) -> Value {
         serde_json::from_str(&render(&StudentView::of(results), |name| {
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn scores_are_whole_numbers_and_only_a_final_result_has_a_total() {
-        let mut results = Results { state: State::Graded, ..example() };
+        let mut results = Results { state: GradeState::Graded, ..example() };
         let totals = |value: &Value| ["score", "max-score"].map(|key| value[key].as_u64().unwrap());
         let not_final = parsed(&example());
         assert_eq!((totals(&not_final), totals(&not_final["tests"][1])), ([0, 0], [0, 0]));
@@ -89,7 +89,8 @@ mod tests {
 
     #[test]
     fn a_refused_submission_has_a_failed_test() {
-        let value = parsed(&Results { state: State::Refused("no".into()), ..Results::unfinished("a", "b") });
+        let value =
+            parsed(&Results { state: GradeState::Refused("no".into()), ..Results::unfinished("a", "b") });
         assert_eq!((&value["score"], &value["tests"][0]["passed"]), (&json!(0), &json!(false)));
     }
 }

@@ -21,11 +21,11 @@ pub(super) fn render(view: &StudentView) -> String {
 mod tests {
     use super::*;
     use crate::runs::results::tests::example;
-    use crate::runs::results::{Results, State};
+    use crate::runs::results::{GradeState, Results};
 
     #[test]
     fn the_output_is_one_line_with_a_share() {
-        let graded = Results { state: State::Graded, ..example() };
+        let graded = Results { state: GradeState::Graded, ..example() };
         assert_eq!(render(&StudentView::of(&graded)), "{\"points\":\"2/8\",\"tag\":\"points\"}\n");
         for not_final in [example(), Results::unfinished("a", "b")] {
             assert_eq!(render(&StudentView::of(&not_final)), "{\"points\":\"0/1\",\"tag\":\"points\"}\n");

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use super::json::pretty;
 use crate::intake::policy::Visibility;
-use crate::report::view::{Row, StudentView};
-use crate::runs::results::Status;
+use crate::report::view::{ReportRow, StudentView};
+use crate::runs::results::TestStatus;
 
 /// Replaces the points if some tests are hidden. Students could otherwise compute the points of the hidden
 /// tests from the sum.
@@ -39,7 +39,7 @@ pub(super) fn render(view: &StudentView) -> String {
     }))
 }
 
-fn test_of(test: &Row, number: usize, is_final: bool) -> Value {
+fn test_of(test: &ReportRow, number: usize, is_final: bool) -> Value {
     let mut value = json!({
         "name": test.name,
         "number": number.to_string(),
@@ -48,9 +48,9 @@ fn test_of(test: &Row, number: usize, is_final: bool) -> Value {
         "visibility": test.visibility,
     });
     let status = match test.status {
-        Status::Passed => "passed",
-        Status::Failed => "failed",
-        Status::NotRun | Status::NotJudged => return value,
+        TestStatus::Passed => "passed",
+        TestStatus::Failed => "failed",
+        TestStatus::NotRun | TestStatus::NotJudged => return value,
     };
     value["status"] = json!(status);
     if is_final {
@@ -66,7 +66,7 @@ mod tests {
 
     use super::*;
     use crate::runs::results::tests::example;
-    use crate::runs::results::{Results, State};
+    use crate::runs::results::{GradeState, Results};
 
     fn render(results: &Results) -> String {
         super::render(&StudentView::of(results))
@@ -133,7 +133,7 @@ mod tests {
     #[test]
     fn the_format_is_as_documented() {
         let value: Value =
-            serde_json::from_str(&render(&Results { state: State::Graded, ..example() })).unwrap();
+            serde_json::from_str(&render(&Results { state: GradeState::Graded, ..example() })).unwrap();
         check(&value);
         assert_eq!(value["score"], 2.0);
         let of = |place: usize, key: &str| value["tests"][place][key].clone();
@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn scores_and_maxima_are_rounded_and_keep_their_totals() {
         for (share, expected) in [(10.0 / 3.0, [3.34, 3.33, 3.33]), (20.0 / 3.0, [6.67, 6.66, 6.67])] {
-            let mut results = Results { state: State::Graded, ..example() };
+            let mut results = Results { state: GradeState::Graded, ..example() };
             results.tests = vec![results.tests[0].clone(); 3];
             for (test, error) in results.tests.iter_mut().zip([1e-12, -1e-12, 0.0]) {
                 (test.points, test.points_max) = (share + error, share + error);
@@ -167,14 +167,14 @@ mod tests {
     /// Points so far would pass for a grade in which the tests that were not judged have failed.
     #[test]
     fn a_result_that_is_not_final_has_only_a_placeholder_for_its_score() {
-        for state in [State::Unfinished, State::Incomplete, State::Unread("damaged".into())] {
+        for state in [GradeState::Unfinished, GradeState::Incomplete, GradeState::Unread("damaged".into())] {
             let text = render(&Results { state, ..example() });
             check(&serde_json::from_str(&text).unwrap());
             assert!(text.matches("score\"").count() == 1 && text.contains("\"score\": 0.0"), "{text}");
             assert!(text.contains("is not a grade") && text.contains("Hand in again"), "{text}");
         }
         let refused =
-            render(&Results { state: State::Refused("no".into()), ..Results::unfinished("a", "b") });
+            render(&Results { state: GradeState::Refused("no".into()), ..Results::unfinished("a", "b") });
         assert!(refused.contains("\"score\": 0.0"), "{refused}");
     }
 }

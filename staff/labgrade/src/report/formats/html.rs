@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use html_escape::encode_quoted_attribute as escaped;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::report::view::{Page, StudentView, Subject};
-use crate::runs::results::{State, Status};
+use crate::report::view::{StudentView, Subject, TimelinePage};
+use crate::runs::results::{GradeState, TestStatus};
 
 /// The characters to encode in the relative address of a file, whose name may contain a student's.
 const NOT_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
@@ -45,7 +45,7 @@ pub(super) fn render(view: &StudentView) -> String {
     page.extend([block(terms), failures(view), block(remarks)]);
     if !view.pages.is_empty() {
         page += "<p>These timelines show what happened:\n<ul>\n";
-        for Page { file, title, log, .. } in &view.pages {
+        for TimelinePage { file, title, log, .. } in &view.pages {
             let _ = match log {
                 Ok(_) => {
                     writeln!(page, "<li><a href=\"{}\">{}</a>: {}", link(file), escaped(file), escaped(title))
@@ -60,10 +60,10 @@ pub(super) fn render(view: &StudentView) -> String {
         for test in view.rows.iter().filter(|row| row.subject != Subject::Cause) {
             let class = match test.status {
                 _ if test.subject != Subject::Test => "remark",
-                Status::Passed => "passed",
-                Status::Failed => "failed",
-                Status::NotJudged => "unknown",
-                Status::NotRun => "waiting",
+                TestStatus::Passed => "passed",
+                TestStatus::Failed => "failed",
+                TestStatus::NotJudged => "unknown",
+                TestStatus::NotRun => "waiting",
             };
             let _ = writeln!(
                 page,
@@ -92,9 +92,9 @@ fn block(text: &str) -> String {
 /// The list of the causes for which tests have lost points, or without causes, of the tests that ran and failed.
 fn failures(view: &StudentView) -> String {
     let mut causes = Vec::from_iter(view.rows.iter().filter(|row| row.subject == Subject::Cause));
-    if causes.is_empty() && !matches!(view.state, State::Refused(_)) {
+    if causes.is_empty() && !matches!(view.state, GradeState::Refused(_)) {
         causes.extend(
-            view.rows.iter().filter(|row| row.subject == Subject::Test && row.status == Status::Failed),
+            view.rows.iter().filter(|row| row.subject == Subject::Test && row.status == TestStatus::Failed),
         );
     }
     let items = String::from_iter(
@@ -117,10 +117,10 @@ mod tests {
     #[test]
     fn the_score_is_the_heading_and_the_failures_follow() {
         let mut results = example();
-        results.state = State::Graded;
+        results.state = GradeState::Graded;
         let page = render(&StudentView::of(&results));
         assert!(page.contains("<h1>2 of 8 points</h1>\n<h2>Failures</h2>\n<ul>\n<li>"), "{page}");
-        results.state = State::Unread("a link".into());
+        results.state = GradeState::Unread("a link".into());
         let page = render(&StudentView::of(&results));
         assert!(
             page.contains("<h1>The submission could not be read</h1>\n<p>You do not get a zero"),

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
-use crate::report::view::{Row, StudentView};
-use crate::runs::results::{State, Status};
+use crate::report::view::{ReportRow, StudentView};
+use crate::runs::results::{GradeState, TestStatus};
 
 pub(super) fn render(view: &StudentView) -> Result<String, SerializeError> {
     let mut report = Report::new(view.assignment.as_str());
-    if let State::Unfinished | State::Refused(_) | State::Unread(_) = view.state {
+    if let GradeState::Unfinished | GradeState::Refused(_) | GradeState::Unread(_) = view.state {
         let mut suite = TestSuite::new("submission");
         let kind = match view.state {
-            State::Refused(_) => NonSuccessKind::Failure,
+            GradeState::Refused(_) => NonSuccessKind::Failure,
             _ => NonSuccessKind::Error,
         };
         suite.add_test_case(case("accepted", "submission", Some((kind, &view.summary(), "")), 0.0));
@@ -31,14 +31,14 @@ pub(super) fn render(view: &StudentView) -> Result<String, SerializeError> {
     report.to_string()
 }
 
-fn case_of(test: &Row) -> TestCase {
+fn case_of(test: &ReportRow) -> TestCase {
     let (line, details) = (test.line(), test.details());
     let (name, class) = (test.name.as_str(), test.lab_name());
     let non_success = match test.status {
-        Status::Passed => None,
-        Status::Failed => Some((NonSuccessKind::Failure, line.as_str(), details.as_str())),
-        Status::NotJudged => Some((NonSuccessKind::Error, line.as_str(), "")),
-        Status::NotRun => {
+        TestStatus::Passed => None,
+        TestStatus::Failed => Some((NonSuccessKind::Failure, line.as_str(), details.as_str())),
+        TestStatus::NotJudged => Some((NonSuccessKind::Error, line.as_str(), "")),
+        TestStatus::NotRun => {
             let mut status = TestCaseStatus::skipped();
             status.set_message(line.as_str());
             return TestCase::new(name, status);
@@ -96,7 +96,7 @@ mod tests {
     fn a_missing_verdict_is_an_error() {
         let report = parsed(&Results::unfinished("a", "b"));
         assert_eq!((report.tests, report.errors), (1, 1));
-        let refused = Results { state: State::Refused("no".into()), ..Results::unfinished("a", "b") };
+        let refused = Results { state: GradeState::Refused("no".into()), ..Results::unfinished("a", "b") };
         let report = parsed(&refused);
         assert_eq!((report.tests, report.failures), (1, 1));
     }

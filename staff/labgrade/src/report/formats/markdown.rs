@@ -1,7 +1,7 @@
 //! A summary in Markdown, for a comment or a job's summary page.
 
-use crate::report::view::{Page, StudentView, Subject};
-use crate::runs::results::Status;
+use crate::report::view::{StudentView, Subject, TimelinePage};
+use crate::runs::results::TestStatus;
 
 pub(super) fn render(view: &StudentView) -> String {
     let mut text = format!("# {}\n\n{}\n", plain(&view.assignment), quoted(&view.summary()));
@@ -9,7 +9,7 @@ pub(super) fn render(view: &StudentView) -> String {
         text += "\nTimelines show what happened, in any browser. If they did not come with this report, ask the \
                  staff.\n\n";
     }
-    for Page { file, title, log, .. } in &view.pages {
+    for TimelinePage { file, title, log, .. } in &view.pages {
         // No link, because hosts show this text away from its folder.
         let page = log.as_ref().map_or_else(|why| format!("no timeline, because {why}"), |_| file.clone());
         text += &format!("- {}: {}\n", plain(title), plain(&page));
@@ -21,10 +21,10 @@ pub(super) fn render(view: &StudentView) -> String {
         let points = test.points_text();
         let mark = match test.status {
             _ if test.subject != Subject::Test => "",
-            Status::Passed => "passed: ",
-            Status::Failed => "failed: ",
-            Status::NotJudged => "not judged: ",
-            Status::NotRun => "not run: ",
+            TestStatus::Passed => "passed: ",
+            TestStatus::Failed => "failed: ",
+            TestStatus::NotJudged => "not judged: ",
+            TestStatus::NotRun => "not run: ",
         };
         let line = plain(&test.line());
         text += &format!("| {} | {} | {points} | {mark}{line} |\n", test.lab_name(), plain(&test.name));

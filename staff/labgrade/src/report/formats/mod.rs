@@ -20,7 +20,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use super::view::StudentView;
-use crate::record::grade_json::Record;
+use crate::record::grade_json::GradeJson;
 use crate::runs::results::Results;
 use crate::runs::trial::REPORT_MAX;
 
@@ -123,7 +123,7 @@ pub(crate) fn files(
     let mut files = Vec::from_iter(pages.flat_map(|page| page.files()));
     for &format in formats {
         let rendered = match format {
-            Format::Json => vec![("grade.json", serde_json::to_string_pretty(&Record::of(results))?)],
+            Format::Json => vec![("grade.json", serde_json::to_string_pretty(&GradeJson::of(results))?)],
             _ => format.render_to_fit(view_for(format))?,
         };
         files.extend(rendered.into_iter().map(|(name, contents)| (format!("{prefix}{name}"), contents)));
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
     use crate::intake::policy::Visibility;
     use crate::runs::results::tests::example;
-    use crate::runs::results::{Adjustment, State};
+    use crate::runs::results::{Adjustment, GradeState};
 
     fn texts(results: &Results) -> impl Iterator<Item = (String, String)> {
         let files = files(results, Format::value_variants(), "").unwrap().into_iter();
@@ -149,7 +149,8 @@ mod tests {
     /// Regression test: `grade.md` had no limit, so GitHub could refuse the release with a weak submission's score.
     #[test]
     fn each_file_fits_its_host_if_all_tests_fail_with_long_reports() {
-        let mut results = Results { state: State::Graded, notes: vec!["ä".repeat(64 << 10)], ..example() };
+        let mut results =
+            Results { state: GradeState::Graded, notes: vec!["ä".repeat(64 << 10)], ..example() };
         let mut test = results.tests[1].clone();
         test.report = "ä\n\"<".repeat(REPORT_MAX / 5);
         results.tests = vec![test; 350];
@@ -163,7 +164,7 @@ mod tests {
 
     #[test]
     fn an_adjustment_is_in_every_format() {
-        for state in [State::Graded, State::Refused("no".into())] {
+        for state in [GradeState::Graded, GradeState::Refused("no".into())] {
             let adjustments = vec![Adjustment { points: 3.0, reason: "one underflow".into() }];
             for (name, text) in texts(&Results { state, adjustments, ..example() }) {
                 assert!(text.contains("one underflow"), "{name}: {text}");
@@ -175,7 +176,7 @@ mod tests {
     #[test]
     fn notes_and_warnings_of_a_submission_with_full_marks_are_in_every_format() {
         use lab::outcome::warnings::{CountedWarning, RelaxedCheck, WarningKind, Warnings};
-        let mut results = Results { state: State::Graded, ..example() };
+        let mut results = Results { state: GradeState::Graded, ..example() };
         results.tests.truncate(1);
         let warning = |kind, text: &str| CountedWarning { kind, text: text.into(), runs: 30, seed: 1 };
         let list = vec![
@@ -215,7 +216,7 @@ mod tests {
     fn the_names_of_files_control_no_terminal() {
         let name = "a\u{1b}[2J\u{202e}.rs".to_owned();
         let results = Results {
-            state: State::Refused(name.clone()),
+            state: GradeState::Refused(name.clone()),
             notes: vec![name],
             ..Results::unfinished("a", "b")
         };

@@ -7,8 +7,8 @@
 use serde_json::{Value, json};
 
 use super::json::pretty;
-use crate::report::view::{Row, StudentView};
-use crate::runs::results::State;
+use crate::report::view::{ReportRow, StudentView};
+use crate::runs::results::GradeState;
 
 pub(super) fn render(view: &StudentView) -> String {
     pretty(&value(view))
@@ -18,28 +18,28 @@ fn value(view: &StudentView) -> Value {
     let message = view.summary();
     match view.state {
         // The staff have given points.
-        State::Refused(_) if view.sum.points > 0.0 => {}
-        State::Refused(_) | State::Unread(_) => {
+        GradeState::Refused(_) if view.sum.points > 0.0 => {}
+        GradeState::Refused(_) | GradeState::Unread(_) => {
             return json!({ "gradable": false, "format_errors": [message] });
         }
         // An unfinished result is not a score, so the student may try again.
-        State::Unfinished => {
+        GradeState::Unfinished => {
             return json!({ "gradable": false, "message": message, "format_errors": [message] });
         }
-        State::Graded | State::Incomplete => {}
+        GradeState::Graded | GradeState::Incomplete => {}
     }
     let max = view.sum.points_max;
     let score = if max > 0.0 { (view.sum.points / max).clamp(0.0, 1.0) } else { 0.0 };
     let tests: Vec<Value> = view.rows.iter().map(test_of).collect();
     let mut value =
         json!({ "gradable": view.state.is_final(), "score": score, "message": message, "tests": tests });
-    if view.state == State::Incomplete {
+    if view.state == GradeState::Incomplete {
         value["format_errors"] = json!([message]);
     }
     value
 }
 
-fn test_of(test: &Row) -> Value {
+fn test_of(test: &ReportRow) -> Value {
     let mut value = json!({
         "name": test.name,
         "description": test.lab.map(|lab| format!("Lab {lab}")).unwrap_or_default(),
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn the_format_is_as_documented() {
         let mut results = example();
-        results.state = State::Graded;
+        results.state = GradeState::Graded;
         let value = parsed(&results);
         assert_eq!((&value["gradable"], &value["score"]), (&json!(true), &json!(0.25)));
         for test in value["tests"].as_array().unwrap() {
@@ -74,11 +74,11 @@ mod tests {
             let is_judged = test["name"] != "count_2B";
             assert!(["points", "max_points"].iter().all(|key| test[key].is_number() == is_judged));
         }
-        (results.state, results.tests[0].points) = (State::Refused("it does not compile".into()), 0.0);
+        (results.state, results.tests[0].points) = (GradeState::Refused("it does not compile".into()), 0.0);
         let value = parsed(&results);
         assert_eq!(value["gradable"], false);
         assert!(value["format_errors"][0].as_str().unwrap().contains("does not compile"));
-        results.state = State::Incomplete;
+        results.state = GradeState::Incomplete;
         assert_eq!(parsed(&results)["gradable"], false);
         assert_eq!(parsed(&Results::unfinished("a", "b"))["gradable"], false);
     }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use lab::grading::rounding::{apportioned, rounded};
 
 use crate::intake::policy::Visibility;
-use crate::record::sum::{Kind, Sum};
-use crate::runs::results::{ExampleRun, GradedTest, Results, State, Status, total};
+use crate::record::sum::{Sum, TermKind};
+use crate::runs::results::{ExampleRun, GradeState, GradedTest, Results, TestStatus, total};
 
 /// The points that one cause has cost, either in tests that failed or in tests that passed.
 pub(super) struct Cost<'a> {
@@ -29,7 +29,7 @@ pub(super) fn costs<'a>(
     let mut costs = BTreeMap::new();
     for test in &results.tests {
         let visibility = if test.visibility <= latest { test.visibility } else { Visibility::Hidden };
-        let has_failed = test.status == Status::Failed;
+        let has_failed = test.status == TestStatus::Failed;
         let mut add = |points: f64, explains: &dyn Fn(&ExampleRun) -> bool| {
             let cause =
                 causes.iter().position(|(run, shown)| shown.visibility == visibility && explains(run));
@@ -41,21 +41,21 @@ pub(super) fn costs<'a>(
             }
         };
         if has_failed {
-            add(test.points_max - test.points, &|run| test.failed_by(&run.breach.key));
+            add(test.points_max - test.points, &|run| test.failed_by(&run.violation.key));
         }
         for deduction in results.deductions_of(test).iter().filter(|deduction| deduction.points > 0.0) {
-            add(deduction.points, &|run| run.breach.example.rule == deduction.rule);
+            add(deduction.points, &|run| run.violation.example.rule == deduction.rule);
         }
     }
     let (mut failed, mut deducted): (Vec<_>, Vec<_>) = costs.into_values().partition(|cost| cost.has_failed);
     let sum = Sum::of(results);
     // The tests without a verdict have not lost their points.
     let not_earned = match results.state {
-        State::Graded => rounded(results.points_max()) - sum.points_of(Kind::Tests),
+        GradeState::Graded => rounded(results.points_max()) - sum.points_of(TermKind::Tests),
         _ => rounded(total(failed.iter().map(|cost| cost.points))),
     };
     round(&mut failed, not_earned);
-    round(&mut deducted, -sum.points_of(Kind::Rules));
+    round(&mut deducted, -sum.points_of(TermKind::Rules));
     failed.into_iter().chain(deducted).collect()
 }
 

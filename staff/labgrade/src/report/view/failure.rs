@@ -1,4 +1,4 @@
-//! [`Failure`]: what a student learns of a run that went wrong.
+//! [`ShownFailure`]: what a student learns of a run that went wrong.
 
 use std::fmt;
 
@@ -25,7 +25,7 @@ const RUST_PANICS: [&str; 14] = [
     "not yet implemented",
 ];
 
-pub(super) enum Failure {
+pub(super) enum ShownFailure {
     /// The seed is published. `command` repeats the run.
     Published {
         seed: u64,

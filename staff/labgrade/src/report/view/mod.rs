@@ -17,12 +17,12 @@ use lab::grading::rounding::{apportioned, rounded, total};
 use lab::grading::scoring::Scoring;
 
 use crate::intake::policy::Visibility;
-use crate::record::sum::{Kind, Sum, Term};
-use crate::runs::results::{Results, State, Status};
+use crate::record::sum::{Sum, Term, TermKind};
+use crate::runs::results::{GradeState, Results, TestStatus};
 use crate::support::text::{printable, printable_lines, shortened};
-pub(crate) use row::{Row, Subject};
-pub(crate) use shown_tests::Page;
+pub(crate) use row::{ReportRow, Subject};
 use shown_tests::ShownTests;
+pub(crate) use shown_tests::TimelinePage;
 
 /// The first line of a result that is not final, on a host that requires a score.
 pub(super) const PLACEHOLDER: &str =
@@ -34,7 +34,7 @@ const SUMMARY_MIN: usize = 2000;
 pub(crate) struct StudentView {
     pub(crate) assignment: String,
     pub(crate) release: Option<String>,
-    pub(crate) state: State,
+    pub(crate) state: GradeState,
     pub(crate) sum: Sum,
     /// Whether the policy can lead to fractions of a point.
     pub(crate) has_fractions: bool,
@@ -42,7 +42,7 @@ pub(crate) struct StudentView {
     /// for the first one, except the scale.
     pub(crate) labs: Vec<(Lab, f64)>,
     /// Their points add up to the sum of a complete grade, and their maxima to its maximum.
-    pub(crate) rows: Vec<Row>,
+    pub(crate) rows: Vec<ReportRow>,
     /// A line for each team member whose grade is not the sum.
     own_grades: Vec<String>,
     /// A line for each row of a cause, with the visibility of that row.
@@ -53,7 +53,7 @@ pub(crate) struct StudentView {
     remarks: Vec<String>,
     /// The last paragraph of the summary. It is never cut, because it ends with a command.
     counterexample: Option<String>,
-    pub(crate) pages: Vec<Page>,
+    pub(crate) pages: Vec<TimelinePage>,
     /// Real time, in seconds.
     pub(crate) seconds: f64,
     not_judged: usize,
@@ -66,7 +66,7 @@ impl StudentView {
         StudentView::up_to(Visibility::Visible, results)
     }
 
-    /// The view for a host that keeps each row back until its [visibility](Row::visibility) allows it.
+    /// The view for a host that keeps each row back until its [visibility](ReportRow::visibility) allows it.
     pub(crate) fn with_later_tests(results: &Results) -> StudentView {
         StudentView::up_to(Visibility::AfterPublished, results)
     }
@@ -79,16 +79,16 @@ impl StudentView {
             rows.iter().map(|row| (row.visibility, format!("{}: {}", row.name, row.line()))).collect();
         let remarks = results.notes.iter().map(|note| printable_lines(note)).chain(shown.remarks()).collect();
         rows.extend(shown.rows_of_tests());
-        rows.extend(results.labs().into_iter().filter_map(|lab| Row::of_sum(results, lab, &kept)));
+        rows.extend(results.labs().into_iter().filter_map(|lab| ReportRow::of_sum(results, lab, &kept)));
         round_tests(&mut rows, results);
-        if results.state != State::Unfinished {
+        if results.state != GradeState::Unfinished {
             add_terms(&mut rows, &sum, results.points_max());
         }
 
         let own_grades = results.gradebook.iter().flat_map(|gradebook| &gradebook.own_grades);
         let caps = results.caps.iter().filter(|cap| cap.tests().any(|test| results.is_visible(test)));
         let mut state = results.state.clone();
-        if let State::Refused(why) | State::Unread(why) = &mut state {
+        if let GradeState::Refused(why) | GradeState::Unread(why) = &mut state {
             *why = printable_lines(why);
         }
         StudentView {
@@ -96,7 +96,7 @@ impl StudentView {
             release: results.release.clone(),
             state,
             has_fractions: results.scoring == Scoring::ByRule
-                || sum.term(Kind::Scale).is_some()
+                || sum.term(TermKind::Scale).is_some()
                 || results.tests.iter().any(|test| test.points_max.fract() != 0.0),
             labs: points_of_labs(results, &sum),
             sum,
@@ -108,7 +108,7 @@ impl StudentView {
             counterexample: shown.counterexample(),
             pages: shown.pages(),
             seconds: results.seconds,
-            not_judged: results.tests.iter().filter(|test| test.status == Status::NotJudged).count(),
+            not_judged: results.tests.iter().filter(|test| test.status == TestStatus::NotJudged).count(),
             summary_max: usize::MAX,
         }
     }
@@ -121,7 +121,7 @@ impl StudentView {
 
     /// Whether every test has passed without a broken rule.
     pub(crate) fn is_flawless(&self) -> bool {
-        self.rows.iter().all(|row| row.subject == Subject::Term || row.status == Status::Passed)
+        self.rows.iter().all(|row| row.subject == Subject::Term || row.status == TestStatus::Passed)
     }
 
     /// Whether the summary says more than the points of the tests.
@@ -143,7 +143,7 @@ impl StudentView {
     }
 
     fn summary_with(&self, causes: &[(Visibility, String)]) -> String {
-        let has_points = !matches!(self.state, State::Unfinished | State::Unread(_));
+        let has_points = !matches!(self.state, GradeState::Unfinished | GradeState::Unread(_));
         let has_terms = has_points && !self.sum.has_only_tests();
         let terms = self.sum.terms.iter().filter(|_| has_terms).map(Term::line);
         let causes = causes.iter().map(|(_, line)| line.clone());
@@ -165,8 +165,8 @@ impl StudentView {
     /// The summary with `text` in place of the points, and without anything that depends on tests that are not visible.
     pub(crate) fn summary_without_points(&self, text: &str) -> String {
         let terms = self.sum.terms.iter().filter_map(|term| match term.kind {
-            Kind::Lateness => Some(term.reason.clone()),
-            Kind::Adjustment => Some(term.line()),
+            TermKind::Lateness => Some(term.reason.clone()),
+            TermKind::Adjustment => Some(term.line()),
             _ => None,
         });
         let causes = self.causes.iter().filter(|(visibility, _)| *visibility == Visibility::Visible);
@@ -183,16 +183,16 @@ impl StudentView {
         let not_judged =
             if self.not_judged == 1 { "1 test".into() } else { format!("{} tests", self.not_judged) };
         let first = match &self.state {
-            State::Unfinished => {
+            GradeState::Unfinished => {
                 format!("The grader did not finish, so this result does not count. {OUR_FAULT} {REMEDY}")
             }
-            State::Refused(_) if self.sum.points > 0.0 => format!("{points}. No test ran."),
-            State::Refused(_) => "The submission was refused, and gets no points.".to_owned(),
-            State::Unread(_) => {
+            GradeState::Refused(_) if self.sum.points > 0.0 => format!("{points}. No test ran."),
+            GradeState::Refused(_) => "The submission was refused, and gets no points.".to_owned(),
+            GradeState::Unread(_) => {
                 format!("The submission could not be read. You do not get a zero for that. {REMEDY}")
             }
-            State::Graded => points.to_owned(),
-            State::Incomplete => {
+            GradeState::Graded => points.to_owned(),
+            GradeState::Incomplete => {
                 format!(
                     "{points} so far. {not_judged} could not be judged, so this is not your grade. {OUR_FAULT} {REMEDY}"
                 )
@@ -200,7 +200,7 @@ impl StudentView {
         };
         let mut lines = vec![first];
         lines.extend(account);
-        if let State::Refused(why) | State::Unread(why) = &self.state {
+        if let GradeState::Refused(why) | GradeState::Unread(why) = &self.state {
             lines.push(format!("\n{why}"));
         }
         lines.extend(self.remarks.iter().cloned());
@@ -214,13 +214,13 @@ impl StudentView {
 
 /// Rounds the rows of the tests, so that their maxima add up to that of each lab and of the whole. The maxima depend
 /// only on the policy, and each test keeps its share of its maximum.
-fn round_tests(rows: &mut [Row], results: &Results) {
+fn round_tests(rows: &mut [ReportRow], results: &Results) {
     let labs = results.labs();
     let of_lab =
         |lab: &Lab| total(results.tests.iter().filter(|test| test.lab == *lab).map(|test| test.points_max));
     let maxima = apportioned(&Vec::from_iter(labs.iter().map(of_lab)), rounded(results.points_max()));
     for (lab, whole) in labs.into_iter().zip(maxima) {
-        let is_test = |row: &&mut Row| row.subject == Subject::Test && row.lab == Some(lab);
+        let is_test = |row: &&mut ReportRow| row.subject == Subject::Test && row.lab == Some(lab);
         let tests = Vec::from_iter(rows.iter_mut().filter(is_test));
         let maxima = apportioned(&Vec::from_iter(tests.iter().map(|test| test.points_max)), whole);
         for (test, max) in tests.into_iter().zip(maxima) {
@@ -231,24 +231,25 @@ fn round_tests(rows: &mut [Row], results: &Results) {
 }
 
 /// Adds the terms that the `rows` of the tests do not contain. `tests_max` is the maximum before scaling.
-fn add_terms(rows: &mut Vec<Row>, sum: &Sum, tests_max: f64) {
+fn add_terms(rows: &mut Vec<ReportRow>, sum: &Sum, tests_max: f64) {
     // A term that depends on the points of all tests must not be shown before the last of them.
     let last = rows.iter().map(|row| row.visibility).max().unwrap_or(Visibility::Visible);
     for alike in sum.terms.chunk_by(|one, other| one.kind == other.kind) {
         rows.push(match alike[0].kind {
-            Kind::Tests | Kind::Rules | Kind::Rounding => continue,
-            Kind::Adjustment => Row::of_terms(alike, Visibility::Visible),
-            Kind::Cap | Kind::Lateness | Kind::Floor => Row::of_terms(alike, last),
-            Kind::Scale => {
-                Row { points_max: rounded(sum.points_max - rounded(tests_max)), ..Row::of_terms(alike, last) }
-            }
+            TermKind::Tests | TermKind::Rules | TermKind::Rounding => continue,
+            TermKind::Adjustment => ReportRow::of_terms(alike, Visibility::Visible),
+            TermKind::Cap | TermKind::Lateness | TermKind::Floor => ReportRow::of_terms(alike, last),
+            TermKind::Scale => ReportRow {
+                points_max: rounded(sum.points_max - rounded(tests_max)),
+                ..ReportRow::of_terms(alike, last)
+            },
         });
     }
     let points = rounded(sum.points - rows.iter().map(|row| row.points).sum::<f64>());
     if points != 0.0 {
         let reason = "Costs nothing: the rows above are rounded, and this one corrects their sum";
-        let term = Term { kind: Kind::Rounding, points, reason: reason.to_owned() };
-        rows.push(Row::of_terms(&[term], last));
+        let term = Term { kind: TermKind::Rounding, points, reason: reason.to_owned() };
+        rows.push(ReportRow::of_terms(&[term], last));
     }
 }
 
@@ -258,7 +259,7 @@ fn points_of_labs(results: &Results, sum: &Sum) -> Vec<(Lab, f64)> {
     if let Some(first) = points.first_mut() {
         *first += sum.before_scale - results.points();
     }
-    if sum.term(Kind::Scale).is_some() {
+    if sum.term(TermKind::Scale).is_some() {
         points.iter_mut().for_each(|points| *points *= sum.points_max / results.points_max());
     }
     labs.into_iter().zip(apportioned(&points, sum.points)).collect()

@@ -14,12 +14,12 @@ use suite_protocol::page::{FailedTest, fit_together, with_counterexample, with_l
 use suite_protocol::rules;
 
 use super::costs::{Cost, costs};
-use super::failure::{Failure, SecretFailure};
-use super::row::Row;
+use super::failure::{SecretFailure, ShownFailure};
+use super::row::ReportRow;
 use crate::intake::policy::Visibility;
 use crate::runs::results::{
-    CounterexampleLog, ExampleRun, GradedCounterexample, GradedTest, NOT_RUNNABLE, Results, State, Status,
-    number, total,
+    CounterexampleLog, ExampleRun, GradeState, GradedCounterexample, GradedTest, NOT_RUNNABLE, Results,
+    TestStatus, number, total,
 };
 
 /// The number of relaxed checks that a summary quotes.
@@ -31,7 +31,7 @@ const QUOTED_MAX: usize = 3;
 const NAMED_MAX: usize = 3;
 
 /// The timeline page of a cause.
-pub(crate) struct Page {
+pub(crate) struct TimelinePage {
     pub(crate) file: String,
     pub(crate) title: String,
     /// The packed event log, or the reason why the cause has no page.
@@ -39,10 +39,10 @@ pub(crate) struct Page {
     counterexample: Option<CounterexampleLog>,
 }
 
-impl Page {
+impl TimelinePage {
     /// The names and contents of its files. A long test does not fit on the page of its counterexample.
     pub(crate) fn files(self) -> Vec<(String, String)> {
-        let Page { file, title, log: Ok(test), counterexample } = self else { return Vec::new() };
+        let TimelinePage { file, title, log: Ok(test), counterexample } = self else { return Vec::new() };
         let Some(CounterexampleLog { log, is_same }) = counterexample else {
             return vec![(file, with_log(&title, &test))];
         };
@@ -81,21 +81,21 @@ impl<'a> ShownTests<'a> {
         unique_name(&test.name, self.results.tests.iter().map(|it| it.name.as_str()))
     }
 
-    /// The only constructor of a [`Failure`]. Grades of early releases have no `violation`.
+    /// The only constructor of a [`ShownFailure`]. Grades of early releases have no `violation`.
     fn failure(
         &self,
         test: &'a GradedTest,
         seed: u64,
         violation: Option<&ViolationSummary>,
         texts: [&str; 2],
-    ) -> Failure {
+    ) -> ShownFailure {
         let [headline, report] = texts.map(str::to_owned);
         if self.results.is_published(seed) {
             let command = self.command(test, seed, violation);
-            return Failure::Published { seed, headline, report, command };
+            return ShownFailure::Published { seed, headline, report, command };
         }
         let rule = violation.and_then(|violation| violation.example.rule.as_deref());
-        Failure::Secret(SecretFailure::new(
+        ShownFailure::Secret(SecretFailure::new(
             rule,
             &headline,
             violation.and_then(|violation| test.locations.get(&violation.key)),
@@ -123,7 +123,7 @@ impl<'a> ShownTests<'a> {
         test.warnings.list.iter().filter(|warning| self.results.is_published(warning.seed))
     }
 
-    pub(super) fn rows_of_tests(&self) -> impl Iterator<Item = Row> {
+    pub(super) fn rows_of_tests(&self) -> impl Iterator<Item = ReportRow> {
         // One habit gives the same warning in every test, so only the first row has it.
         let mut shown = BTreeSet::new();
         self.tests.iter().map(move |test| {
@@ -136,24 +136,25 @@ impl<'a> ShownTests<'a> {
             if self.warnings(test).count() < test.warnings.list.len() {
                 warnings.push("those that only secret seeds gave are not shown".to_owned());
             }
-            Row {
+            ReportRow {
                 visibility: test.visibility,
                 points: self.results.points_left(test),
                 points_max: test.points_max,
                 cpu_s: test.cpu_s,
                 warnings,
                 failure: test.seed.map(|seed| self.failure_of_test(test, seed)),
-                ..Row::new(self.name(test), Some(test.lab), test.status, result(test))
+                ..ReportRow::new(self.name(test), Some(test.lab), test.status, result(test))
             }
         })
     }
 
-    fn failure_of_test(&self, test: &'a GradedTest, seed: u64) -> Failure {
-        let violation = test.breaches.iter().find(|violation| test.failed_by(&violation.key));
+    fn failure_of_test(&self, test: &'a GradedTest, seed: u64) -> ShownFailure {
+        let violation = test.violations.iter().find(|violation| test.failed_by(&violation.key));
         let failure = |headline: &str, report: &str| self.failure(test, seed, violation, [headline, report]);
         let is_listed = self.results.scoring == Scoring::ByRule && self.results.is_published(seed);
-        let is_this_run = |cause: &ExampleRun| cause.test == test.name && cause.breach.example.seed == seed;
-        match (1..).zip(&self.causes).find(|(_, (cause, _))| test.failed_by(&cause.breach.key)) {
+        let is_this_run =
+            |cause: &ExampleRun| cause.test == test.name && cause.violation.example.seed == seed;
+        match (1..).zip(&self.causes).find(|(_, (cause, _))| test.failed_by(&cause.violation.key)) {
             Some((nth, _)) if is_listed => failure(&format!("see failure kind {nth}"), ""),
             // The repeated run has the better report.
             Some((_, (it, _))) if is_this_run(it) && !it.report.is_empty() => {
@@ -165,7 +166,7 @@ impl<'a> ShownTests<'a> {
 
     /// If the grade is scored by rule, a row for each cause, with its cost and its report. Further rows have the lost
     /// points that no cause explains.
-    pub(super) fn rows_of_causes(&self) -> Vec<Row> {
+    pub(super) fn rows_of_causes(&self) -> Vec<ReportRow> {
         if self.results.scoring != Scoring::ByRule {
             return Vec::new();
         }
@@ -183,12 +184,12 @@ impl<'a> ShownTests<'a> {
             (Visibility::AfterPublished, "Other kinds of failure in tests that are shown with the grades"),
             (Visibility::Hidden, "Tests that are not shown"),
         ];
-        let has_run = matches!(self.results.state, State::Graded | State::Incomplete);
+        let has_run = matches!(self.results.state, GradeState::Graded | GradeState::Incomplete);
         for (visibility, name) in unexplained {
             let costs = costs_of(None, visibility);
             if has_run && !costs.is_empty() {
                 let result = format!("cost {}.", cost_text(&costs, "passed but broke a rule"));
-                rows.push(Row::of_cause(name, None, visibility, result));
+                rows.push(ReportRow::of_cause(name, None, visibility, result));
             }
         }
         let stored = self.results.deductions.iter().filter(|_| self.results.has_earlier_formula());
@@ -196,8 +197,8 @@ impl<'a> ShownTests<'a> {
         rows
     }
 
-    fn row_of_cause(&self, at: usize, costs: &[&Cost<'a>]) -> Row {
-        let (ExampleRun { breach: violation, report, .. }, test) = self.causes[at];
+    fn row_of_cause(&self, at: usize, costs: &[&Cost<'a>]) -> ReportRow {
+        let (ExampleRun { violation, report, .. }, test) = self.causes[at];
         let rule = violation.example.rule.as_deref().and_then(rules::named);
         let rule = rule.map(|rule| format!(", rule {}", rule.id)).unwrap_or_default();
         let mut result = self.cost_and_example(costs, test);
@@ -207,9 +208,9 @@ impl<'a> ShownTests<'a> {
                 &format!(" (that run had broken {} before, which may be the reason)", earlier.join(", "));
         }
         let texts = [&violation.example.headline, report].map(String::as_str);
-        Row {
+        ReportRow {
             failure: Some(self.failure(test, violation.example.seed, Some(violation), texts)),
-            ..Row::of_cause(
+            ..ReportRow::of_cause(
                 &format!("Failure kind {}{rule}", at + 1),
                 Some(test.lab),
                 test.visibility,
@@ -231,13 +232,16 @@ impl<'a> ShownTests<'a> {
         }
         let more = if charged.len() > NAMED_MAX { " and others" } else { "" };
         let charged = charged[..charged.len().min(NAMED_MAX)].join(", ");
-        let why =
-            if example.status == Status::Failed { "failed for another reason" } else { "lost nothing by it" };
+        let why = if example.status == TestStatus::Failed {
+            "failed for another reason"
+        } else {
+            "lost nothing by it"
+        };
         format!("costs {cost}, in {charged}{more}. It also shows in {name}, which {why}")
     }
 
     /// A deduction by the earlier formula, which belongs to a lab and not to a test.
-    fn row_of_stored(&self, Deduction { rule, lab, points }: &Deduction) -> Row {
+    fn row_of_stored(&self, Deduction { rule, lab, points }: &Deduction) -> ReportRow {
         let (why, visibility) = match rule.as_deref() {
             None => (UNTESTED.to_owned(), Visibility::Visible),
             Some(rule) if self.visible().any(|test| test.broken_rules().contains(&rule)) => {
@@ -246,7 +250,7 @@ impl<'a> ShownTests<'a> {
             Some(_) => ("a rule is broken in a test that is not shown".to_owned(), Visibility::Hidden),
         };
         let name = format!("Deduction of {} in lab {lab}", counted(*points, "point"));
-        Row { points: rounded(-points), ..Row::of_cause(&name, Some(*lab), visibility, why) }
+        ReportRow { points: rounded(-points), ..ReportRow::of_cause(&name, Some(*lab), visibility, why) }
     }
 
     /// The warnings of the visible tests, and what it takes to see a failure again.
@@ -267,7 +271,7 @@ impl<'a> ShownTests<'a> {
         }
         let failed = |is_published| {
             self.visible().find(|test| {
-                let mut seeds = test.breaches.iter().map(|it| it.example.seed).chain(test.seed);
+                let mut seeds = test.violations.iter().map(|it| it.example.seed).chain(test.seed);
                 seeds.any(|seed| self.results.is_published(seed) == is_published)
             })
         };
@@ -285,7 +289,7 @@ impl<'a> ShownTests<'a> {
     /// The counterexample, with the command that saves and plays it.
     pub(super) fn counterexample(&self) -> Option<String> {
         let mut public =
-            self.causes.iter().filter(|(cause, test)| self.results.is_public(test, &cause.breach));
+            self.causes.iter().filter(|(cause, test)| self.results.is_public(test, &cause.violation));
         let (GradedCounterexample { text, moves, .. }, test) =
             public.find_map(|(cause, test)| Some((cause.counterexample.as_ref()?, *test)))?;
         // The counterexample of a later grade needs another file.
@@ -298,18 +302,18 @@ impl<'a> ShownTests<'a> {
         ))
     }
 
-    pub(super) fn pages(&self) -> Vec<Page> {
+    pub(super) fn pages(&self) -> Vec<TimelinePage> {
         let pages = (1..).zip(&self.causes).map(|(nth, (cause, test))| {
-            let (name, seed) = (self.name(test), cause.breach.example.seed);
+            let (name, seed) = (self.name(test), cause.violation.example.seed);
             let why = || cause.why_no_page.clone().unwrap_or_else(|| "its run was not recorded".to_owned());
             let (title, log) = match self.results.is_published(seed) {
                 true => (format!("{name}, seed {seed}"), cause.log.clone().ok_or_else(why)),
                 false => (name.to_owned(), Err("its seed is secret".to_owned())),
             };
             let public =
-                cause.counterexample.as_ref().filter(|_| self.results.is_public(test, &cause.breach));
+                cause.counterexample.as_ref().filter(|_| self.results.is_public(test, &cause.violation));
             let counterexample = public.and_then(|found| found.page.clone());
-            Page { file: format!("cause-{nth}.timeline.html"), title, log, counterexample }
+            TimelinePage { file: format!("cause-{nth}.timeline.html"), title, log, counterexample }
         });
         pages.collect()
     }

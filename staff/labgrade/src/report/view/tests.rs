@@ -19,11 +19,11 @@ fn with_tolerated_violations() -> Results {
             json!({ "key": rule, "seed": 1, "rule": rule, "headline": "wrong", "is_deducted": true });
         serde_json::from_value(violation).unwrap()
     };
-    let mut results = Results { state: State::Graded, scoring: Scoring::ByRule, ..example() };
+    let mut results = Results { state: GradeState::Graded, scoring: Scoring::ByRule, ..example() };
     results.tests.swap(0, 1);
-    results.tests.iter_mut().for_each(|test| test.breaches = vec![violation("heartbeats")]);
-    results.tests[1..].iter_mut().for_each(|test| (test.status, test.points) = (Status::Passed, 2.0));
-    results.tests[0].breaches.push(violation("commit-rule"));
+    results.tests.iter_mut().for_each(|test| test.violations = vec![violation("heartbeats")]);
+    results.tests[1..].iter_mut().for_each(|test| (test.status, test.points) = (TestStatus::Passed, 2.0));
+    results.tests[0].violations.push(violation("commit-rule"));
     results.tests[0].cause = Some("commit-rule".into());
     results.deduct(Some(DeductionPolicy::default()));
     results.renew_causes();
@@ -49,7 +49,7 @@ fn a_failure_whose_cause_is_located_comes_first_unless_the_code_is_unwritten() {
         let mut results = with_tolerated_violations();
         let location = ViolationLocation { at: "raft/src/a.rs:1:1".into(), is_certain };
         results.tests[0].locations.insert("heartbeats".into(), location);
-        results.tests[0].breaches[0].example.headline = headline.into();
+        results.tests[0].violations[0].example.headline = headline.into();
         results.renew_causes();
         let summary = StudentView::of(&results).summary();
         summary.split_once("Failure kind 1, rule ").expect(&summary).1.split(':').next().unwrap().to_owned()
@@ -83,7 +83,7 @@ fn the_loss_of_a_hidden_test_has_a_reason_but_stays_secret_on_gradescope() {
 fn unfinished_results_have_no_points() {
     let summary = StudentView::of(&example()).summary();
     assert!(summary.starts_with("2 of 8 points so far. 1 test could not be judged"), "{summary}");
-    let view = StudentView::of(&Results { state: State::Unfinished, ..example() });
+    let view = StudentView::of(&Results { state: GradeState::Unfinished, ..example() });
     assert!(view.sum.points == 0.0 && view.summary().starts_with("The grader did not finish"));
 }
 
@@ -116,7 +116,7 @@ fn tests_with_the_same_short_name_have_their_modules() {
 
 #[test]
 fn the_rows_add_up_with_adjustments_and_with_deductions_of_the_earlier_formula() {
-    let mut results = Results { state: State::Graded, scoring: Scoring::ByRule, ..example() };
+    let mut results = Results { state: GradeState::Graded, scoring: Scoring::ByRule, ..example() };
     results.deductions = vec![Deduction { rule: None, lab: results.tests[0].lab, points: 0.5 }];
     for (points, expected) in [(0.0, 1.5), (10.0, 11.5), (-10.0, 0.0)] {
         results.adjustments = vec![Adjustment { points, reason: "a reason".into() }];

@@ -21,7 +21,7 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::unistd::{Gid, Uid, chroot, close, pivot_root, setsid};
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
-use super::{Limits, Sandbox, Strength, kernel, landlock, seccomp};
+use super::{Sandbox, SandboxLimits, Strength, kernel, landlock, seccomp};
 use crate::support::process::{set_limit, this_program};
 use crate::support::text::error_in;
 
@@ -161,7 +161,7 @@ fn build_root(sandbox: &Sandbox, user_namespace: bool) -> io::Result<()> {
     let root = ROOTS.into_iter().find(free).ok_or_else(|| io::Error::other("no directory for a new root"))?;
     let root = Path::new(root);
     let quiet = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-    mount(Some("jail"), root, Some("tmpfs"), quiet, Some("size=1m,mode=755"))?;
+    mount(Some("sandbox"), root, Some("tmpfs"), quiet, Some("size=1m,mode=755"))?;
     let within = |path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
     make_directory(&within(Path::new("/tmp")))?;
     let size = format!("size={},mode=1777", sandbox.limits.scratch);
@@ -248,7 +248,7 @@ fn bind(path: &Path, at: &Path, flags: Option<MsFlags>) -> io::Result<()> {
 
 /// Sets limits and gives up privileges for good. This also affects the current process. `others_threads` may count
 /// against the limit although they are not in the sandbox.
-fn confine(limits: &Limits, others_threads: u64) -> io::Result<()> {
+fn confine(limits: &SandboxLimits, others_threads: u64) -> io::Result<()> {
     let processes = limits.processes.saturating_add(others_threads);
     for (resource, soft, hard) in [
         // First a signal that tells the reason, then SIGKILL five seconds later.

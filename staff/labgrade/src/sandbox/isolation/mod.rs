@@ -87,13 +87,13 @@ pub(crate) struct Sandbox {
     #[serde(default)]
     root: Option<PathBuf>,
     pub(crate) environment: Vec<(String, String)>,
-    pub(crate) limits: Limits,
+    pub(crate) limits: SandboxLimits,
     pub(crate) command: Vec<String>,
 }
 
 /// Limits for each process in the sandbox, except where noted.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Limits {
+pub(crate) struct SandboxLimits {
     pub(crate) cpu_s: u64,
     pub(crate) address_space: u64,
     /// The bytes of memory in use, at which the grader kills the whole sandbox.
@@ -107,7 +107,7 @@ pub(crate) struct Limits {
 }
 
 #[derive(Debug)]
-pub(crate) struct Ended {
+pub(crate) struct SandboxExit {
     pub(crate) success: bool,
     /// Whether the command was killed because it took too long.
     pub(crate) late: bool,
@@ -209,7 +209,7 @@ impl Sandbox {
             user: BUILDER,
             root: None,
             environment: Vec::new(),
-            limits: Limits {
+            limits: SandboxLimits {
                 cpu_s: 60,
                 address_space: 16 << 30,
                 memory: None,
@@ -223,11 +223,11 @@ impl Sandbox {
     }
 
     /// Runs the command until it ends or `limit` has passed. Afterwards none of its processes is left.
-    pub(crate) fn run(&self, stdin: Stdio, limit: Duration) -> io::Result<Ended> {
+    pub(crate) fn run(&self, stdin: Stdio, limit: Duration) -> io::Result<SandboxExit> {
         self.start(stdin)?.wait(limit)
     }
 
-    pub(crate) fn start(&self, stdin: Stdio) -> io::Result<Running> {
+    pub(crate) fn start(&self, stdin: Stdio) -> io::Result<SandboxProcess> {
         orphans::adopt()?;
         // Compilers need more files than this root directory has. They do not run the code under test.
         let has_root = self.strength == Strength::Chroot && !self.whole_proc;
@@ -262,7 +262,7 @@ impl Sandbox {
         // would wait for ever.
         drop(command);
         let outputs = [child.stdout.take().map(OwnedFd::from), child.stderr.take().map(OwnedFd::from)];
-        Ok(Running {
+        Ok(SandboxProcess {
             end: await_in_background(Pid::from_child(&child)),
             child,
             outputs: outputs.map(|output| output.map(read_in_background)),
@@ -274,7 +274,7 @@ impl Sandbox {
 }
 
 /// A command that runs in its sandbox. Dropping this kills all its processes.
-pub(crate) struct Running {
+pub(crate) struct SandboxProcess {
     child: std::process::Child,
     end: mpsc::Receiver<io::Result<()>>,
     outputs: [Option<mpsc::Receiver<Vec<u8>>>; 2],
@@ -284,10 +284,10 @@ pub(crate) struct Running {
     own_files: Option<TempDir>,
 }
 
-impl Running {
+impl SandboxProcess {
     /// Waits for the end of the command. Kills everything in the sandbox when `limit` has passed, or one of its
     /// processes has too much memory.
-    pub(crate) fn wait(mut self, limit: Duration) -> io::Result<Ended> {
+    pub(crate) fn wait(mut self, limit: Duration) -> io::Result<SandboxExit> {
         let (begun, child, mut peak_memory) = (Instant::now(), Pid::from_child(&self.child), 0);
         let interval = if self.memory_max.is_some() { MEMORY_INTERVAL } else { limit };
         let end = loop {
@@ -315,7 +315,7 @@ impl Running {
             String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
         });
         let (stdout, stderr) = (read.next().unwrap_or_default(), read.next().unwrap_or_default());
-        Ok(Ended {
+        Ok(SandboxExit {
             success: ended.status.success(),
             late,
             cpu: ended.rusage.utime + ended.rusage.stime,
@@ -326,7 +326,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for SandboxProcess {
     fn drop(&mut self) {
         if !self.waited {
             // The process may have ended by itself.

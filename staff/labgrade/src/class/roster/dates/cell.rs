@@ -12,7 +12,7 @@ use regex_lite::{Captures, Regex};
 
 use super::languages::{LANGUAGES, Language, folded, words};
 use super::zone::ZonedDue;
-use super::{CellTime, Order};
+use super::{CellTime, DateOrder};
 use crate::support::moment::Moment;
 
 /// Words for parts of the day, in the form of [`folded`], with the hours that each can mean. Hour 24 begins at the
@@ -46,7 +46,7 @@ static CLOCKS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
 
 /// Reads a cell whose day and month, if both are numbers, have this order. Converts a time with a time zone
 /// to that of the deadline `due`, and adds the year nearest to the deadline if the cell has none.
-pub(super) fn read(cell: &str, order: Order, due: Option<ZonedDue>) -> Option<CellTime> {
+pub(super) fn read(cell: &str, order: DateOrder, due: Option<ZonedDue>) -> Option<CellTime> {
     let text = normalized(cell);
     if let Some(time) = day_number(&text) {
         return Some(time);
@@ -98,7 +98,7 @@ fn day_number(text: &str) -> Option<CellTime> {
 }
 
 /// Reads a text in which `clock`, a match of one of [`CLOCKS`], is the time of day.
-fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedDue>) -> Option<CellTime> {
+fn with_clock(text: &str, clock: &Captures<'_>, order: DateOrder, due: Option<ZonedDue>) -> Option<CellTime> {
     let whole = clock.get(1)?;
     let (before, after) = (&text[..whole.start()], &text[whole.end()..]);
     let is_after_date = before.contains(|c: char| c.is_ascii_digit());
@@ -163,7 +163,7 @@ fn is_filler(word: &str) -> bool {
 /// The text of a date, with what is necessary to read it.
 struct DateText<'a> {
     text: &'a str,
-    order: Order,
+    order: DateOrder,
     due: Option<ZonedDue>,
     has_clock: bool,
 }
@@ -214,7 +214,7 @@ impl DateText<'_> {
     fn with_month(&self, month: Option<i8>) -> Option<(Date, bool)> {
         let mut numbers: Vec<&str> =
             self.text.split(|c: char| !c.is_ascii_digit()).filter(|it| !it.is_empty()).collect();
-        let is_year_first = numbers.first()?.len() == 4 || self.order == Order::YearFirst;
+        let is_year_first = numbers.first()?.len() == 4 || self.order == DateOrder::YearFirst;
         let year = match numbers.len() + usize::from(month.is_some()) {
             3 if is_year_first => Some(numbers.remove(0)),
             3 => numbers.pop(),
@@ -225,7 +225,7 @@ impl DateText<'_> {
         let numbers = numbers.iter().map(|it| it.parse().ok()).collect::<Option<Vec<i8>>>()?;
         let (month, day) = match (month, &numbers[..]) {
             (Some(month), [day]) => (month, *day),
-            (None, [day, month]) if self.order == Order::DayFirst && !is_year_first => (*month, *day),
+            (None, [day, month]) if self.order == DateOrder::DayFirst && !is_year_first => (*month, *day),
             (None, [month, day]) => (*month, *day),
             _ => return None,
         };
@@ -247,7 +247,7 @@ impl DateText<'_> {
 mod tests {
     use super::*;
 
-    fn shown(cell: &str, order: Order) -> Option<String> {
+    fn shown(cell: &str, order: DateOrder) -> Option<String> {
         let due = Some(ZonedDue { time: "2026-12-26T23:59:00+01:00".parse().unwrap(), zone: None });
         let time = read(cell, order, due)?;
         Some(time.clock.map_or(time.date.to_string(), |clock| format!("{} {clock}", time.date)))
@@ -257,7 +257,7 @@ mod tests {
     #[test]
     fn every_spelling_of_a_time_gives_the_same() {
         for cell in include_str!("spellings.txt").lines() {
-            let readings = [Order::DayFirst, Order::MonthFirst].map(|order| shown(cell, order));
+            let readings = [DateOrder::DayFirst, DateOrder::MonthFirst].map(|order| shown(cell, order));
             let readings: BTreeSet<_> = readings.iter().flatten().map(String::as_str).collect();
             assert_eq!(readings, ["2026-12-28 22:00:00"].into(), "{cell}");
         }
@@ -282,14 +282,14 @@ mod tests {
             ("Sun 27.12.26", "2026-12-27"),
             ("27-Dec", "2026-12-27"),
         ] {
-            assert_eq!(shown(cell, Order::DayFirst).as_deref(), Some(time), "{cell}");
+            assert_eq!(shown(cell, DateOrder::DayFirst).as_deref(), Some(time), "{cell}");
         }
-        assert_eq!(shown("26/12/27 10:00", Order::YearFirst).unwrap(), "2026-12-27 10:00:00");
+        assert_eq!(shown("26/12/27 10:00", DateOrder::YearFirst).unwrap(), "2026-12-27 10:00:00");
     }
 
     #[test]
     fn a_part_of_the_day_allows_only_its_own_hours() {
-        let time = |clock: &str| shown(&format!("2026年12月28日 {clock}"), Order::DayFirst);
+        let time = |clock: &str| shown(&format!("2026年12月28日 {clock}"), DateOrder::DayFirst);
         for (clocks, expected) in [
             ("凌晨12:30|凌晨0:30|上午12:30|午前0:30|午前12:30|오전 12:30", "28 00:30"),
             ("中午11:30|早上11:30|上午11:30", "28 11:30"),
@@ -329,7 +329,7 @@ mod tests {
             "27 listopad 2026 10:00",
             "27.12.99999999999 10:00",
         ] {
-            assert_eq!(shown(cell, Order::DayFirst), None, "{cell}");
+            assert_eq!(shown(cell, DateOrder::DayFirst), None, "{cell}");
         }
     }
 }

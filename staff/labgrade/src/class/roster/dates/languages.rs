@@ -7,13 +7,13 @@ use unicode_normalization::char::is_combining_mark;
 
 pub(super) struct Language {
     /// The months, counted from 1.
-    pub(super) months: Names,
+    pub(super) months: NumberedNames,
     /// The days of the week, with 1 for Sunday.
-    pub(super) weekdays: Names,
+    pub(super) weekdays: NumberedNames,
 }
 
 /// Names in the form of [`folded`], each with its number.
-pub(super) struct Names {
+pub(super) struct NumberedNames {
     full: Vec<(String, i8)>,
     short: Vec<(String, i8)>,
 }
@@ -24,8 +24,8 @@ macro_rules! languages {
             use pure_rust_locales::$locale::LC_TIME::{ABDAY, ABMON, ALT_MON, DAY, MON};
             Language {
                 // Some languages inflect a month's name in a date, and have a second list for that reason.
-                months: Names::of(&[MON, ALT_MON.unwrap_or_default()], ABMON),
-                weekdays: Names::of(&[DAY], ABDAY),
+                months: NumberedNames::of(&[MON, ALT_MON.unwrap_or_default()], ABMON),
+                weekdays: NumberedNames::of(&[DAY], ABDAY),
             }
         }),*]
     };
@@ -48,14 +48,14 @@ pub(super) fn words(text: &str) -> impl DoubleEndedIterator<Item = &str> {
     text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty())
 }
 
-impl Names {
-    fn of(full: &[&[&str]], short: &[&str]) -> Names {
+impl NumberedNames {
+    fn of(full: &[&[&str]], short: &[&str]) -> NumberedNames {
         let numbered = |names: &&[&str]| -> Vec<(String, i8)> {
             // A preposition may come first, as in the Catalan `de gener`.
             let name = |name: &str| words(&folded(name)).next_back().unwrap_or_default().to_owned();
             names.iter().map(|it| name(it)).zip(1..).collect()
         };
-        Names { full: full.iter().flat_map(numbered).collect(), short: numbered(&short) }
+        NumberedNames { full: full.iter().flat_map(numbered).collect(), short: numbered(&short) }
     }
 
     /// The numbers that a word may stand for. Unless `exactly`, the word may also be the beginning of a name,

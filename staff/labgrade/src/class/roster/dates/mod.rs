@@ -20,7 +20,7 @@ const DISTANCE_MAX_DAYS: i64 = 300;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[allow(clippy::enum_variant_names)] // The names are the values of `--date-order`.
-pub(crate) enum Order {
+pub(crate) enum DateOrder {
     /// 27/12/2026
     DayFirst,
     /// 12/27/2026
@@ -29,7 +29,7 @@ pub(crate) enum Order {
     YearFirst,
 }
 
-const ORDERS: [Order; 3] = [Order::DayFirst, Order::MonthFirst, Order::YearFirst];
+const ORDERS: [DateOrder; 3] = [DateOrder::DayFirst, DateOrder::MonthFirst, DateOrder::YearFirst];
 
 /// The contents of a cell, in the time zone of the deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,14 +81,14 @@ pub(crate) fn has_time_of_day(cell: &str) -> bool {
 /// Reads the cells of a column, near the deadline `due`. An error comes with the index of its cell.
 pub(crate) fn read(
     cells: &[&str],
-    order: Option<Order>,
+    order: Option<DateOrder>,
     due: Option<ZonedDue>,
 ) -> Result<Vec<CellTime>, (usize, DateError)> {
     // The times up to the first cell that cannot be read in this order.
     let read = |order| cells.iter().map_while(|cell| cell::read(cell, order, due)).collect::<Vec<_>>();
-    let mut times = read(order.unwrap_or(Order::DayFirst));
+    let mut times = read(order.unwrap_or(DateOrder::DayFirst));
     if order.is_none() {
-        let month_first = read(Order::MonthFirst);
+        let month_first = read(DateOrder::MonthFirst);
         // No country writes a date with dots and the month first.
         let has_dots = |at: usize| cells[at].chars().find(|c| "./-".contains(*c)) == Some('.');
         let differs = |at: &usize| times[*at] != month_first[*at] && !has_dots(*at);
@@ -115,7 +115,7 @@ pub(crate) fn read(
 mod tests {
     use super::*;
 
-    fn dates(cells: &[&str], order: Option<Order>) -> Result<String, (usize, DateError)> {
+    fn dates(cells: &[&str], order: Option<DateOrder>) -> Result<String, (usize, DateError)> {
         let due = Some(ZonedDue { time: "2026-12-26T23:59:00+01:00".parse().unwrap(), zone: None });
         Ok(read(cells, order, due)?.iter().map(|time| time.date.to_string()).collect::<Vec<_>>().join(" "))
     }
@@ -128,9 +128,9 @@ mod tests {
         assert_eq!(dates(&["12/12/2026"], None).unwrap(), "2026-12-12");
         let unclear = ["12/12/2026", "02/01/2027"];
         assert_eq!(dates(&unclear, None), Err((1, DateError::Ambiguous)));
-        assert_eq!(dates(&unclear, Some(Order::MonthFirst)).unwrap(), "2026-12-12 2027-02-01");
+        assert_eq!(dates(&unclear, Some(DateOrder::MonthFirst)).unwrap(), "2026-12-12 2027-02-01");
         assert_eq!(dates(&["27/12/2026", "12/27/2026"], None), Err((1, DateError::OtherOrder)));
-        assert_eq!(dates(&["27/12/2026"], Some(Order::MonthFirst)), Err((0, DateError::OtherOrder)));
+        assert_eq!(dates(&["27/12/2026"], Some(DateOrder::MonthFirst)), Err((0, DateError::OtherOrder)));
         assert_eq!(dates(&["12/27/2026", "soon"], None), Err((1, DateError::Unreadable)));
     }
 
@@ -140,7 +140,7 @@ mod tests {
         for cell in ["26/12/27", "44921.5"] {
             assert!(matches!(dates(&[cell], None), Err((0, DateError::Distant(_)))), "{cell}");
         }
-        assert_eq!(dates(&["26/12/27"], Some(Order::YearFirst)).unwrap(), "2026-12-27");
+        assert_eq!(dates(&["26/12/27"], Some(DateOrder::YearFirst)).unwrap(), "2026-12-27");
         assert_eq!(dates(&["2028-01-01"], None).unwrap(), "2028-01-01");
     }
 }

@@ -1,5 +1,8 @@
 //! The stored results of grading, which only the staff may see. Students get a [view](crate::report::view) of them.
 
+mod points;
+mod wording;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use lab::course::labs::Lab;
@@ -7,13 +10,13 @@ use lab::engine::workspace::short_name;
 use lab::grading::cap::Cap;
 pub(crate) use lab::grading::policy::points_text as number;
 pub(crate) use lab::grading::rounding::total;
-use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
+use lab::grading::scoring::{Deduction, DeductionPolicy, Scoring};
 use lab::outcome::violation_summary::ViolationSummary;
 use lab::outcome::warnings::{RelaxedCheck, Warnings};
 use serde::{Deserialize, Serialize};
 use suite_protocol::rules;
 
-use crate::intake::policy::{Policy, Published, Visibility};
+use crate::intake::policy::{Published, Visibility};
 use crate::sandbox::isolation::Strength;
 
 /// The beginning of the headline of a test whose runs had no verdict. The rest is for the staff: it may name a seed.
@@ -30,7 +33,7 @@ pub(crate) struct Results {
     pub(crate) assignment: String,
     /// The name of the submission.
     pub(crate) submission: String,
-    pub(crate) state: State,
+    pub(crate) state: GradeState,
     /// Notes for the student, in addition to the tests.
     pub(crate) notes: Vec<String>,
     /// Notes for the staff only.
@@ -130,7 +133,7 @@ pub(crate) struct LateWork {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum State {
+pub(crate) enum GradeState {
     /// The grader was killed, or is still running.
     #[default]
     Unfinished,
@@ -149,7 +152,7 @@ pub(crate) struct GradedTest {
     pub(crate) name: String,
     pub(crate) lab: Lab,
     pub(crate) visibility: Visibility,
-    pub(crate) status: Status,
+    pub(crate) status: TestStatus,
     pub(crate) points: f64,
     pub(crate) points_max: f64,
     /// The number of runs that passed. `known` counts the runs with a verdict, and `wanted` all runs that
@@ -173,8 +176,8 @@ pub(crate) struct GradedTest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) after: Vec<String>,
     /// Everything that went wrong in its runs, including violations after which they passed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) breaches: Vec<ViolationSummary>,
+    #[serde(rename = "breaches", default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) violations: Vec<ViolationSummary>,
     /// The known locations of these violations, by their keys.
     #[serde(rename = "places", default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) locations: BTreeMap<String, ViolationLocation>,
@@ -206,7 +209,8 @@ pub(crate) struct ViolationLocation {
 pub(crate) struct ExampleRun {
     /// The full name of the test of that run.
     pub(crate) test: String,
-    pub(crate) breach: ViolationSummary,
+    #[serde(rename = "breach")]
+    pub(crate) violation: ViolationSummary,
     /// The harness's report. The code under test may have written parts of it.
     pub(crate) report: String,
     /// The packed event log, for the page.
@@ -242,7 +246,7 @@ pub(crate) struct CounterexampleLog {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Status {
+pub(crate) enum TestStatus {
     /// Not run yet.
     NotRun,
     Passed,
@@ -269,62 +273,9 @@ impl Results {
         labs_of(&self.tests)
     }
 
-    pub(crate) fn points(&self) -> f64 {
-        total(self.labs().into_iter().map(|lab| self.points_of(lab)))
-    }
-
-    pub(crate) fn points_of(&self, lab: Lab) -> f64 {
-        let earned = self.tests.iter().filter(|test| test.lab == lab).map(|test| test.points);
-        let capped = self.caps.iter().filter(|cap| cap.lab == lab).map(|cap| -cap.lost);
-        total(
-            earned
-                .chain(
-                    self.deductions
-                        .iter()
-                        .filter(|deduction| deduction.lab == lab)
-                        .map(|deduction| -deduction.points),
-                )
-                .chain(capped),
-        )
-    }
-
-    /// Computes the caps of the labs. A test that was not judged caps nothing, because that is no fault of the student.
-    pub(crate) fn cap(&mut self, policy: &Policy) {
-        let tests = Vec::from_iter(self.tests.iter().map(|test| (test.name.as_str(), test.scored())));
-        let failed =
-            self.tests.iter().filter(|test| !matches!(test.status, Status::Passed | Status::NotJudged));
-        self.caps = policy.caps(&tests, &Vec::from_iter(failed.map(|test| test.name.as_str())));
-    }
-
     /// Whether the student may see the test with this full name at once.
     pub(crate) fn is_visible(&self, name: &str) -> bool {
         self.tests.iter().any(|test| test.name == name && test.visibility == Visibility::Visible)
-    }
-
-    /// The reason for a cap, for the student.
-    pub(crate) fn explain(&self, cap: &Cap) -> String {
-        cap.explanation(cap.lab.name(), |test| self.is_visible(test))
-    }
-
-    /// Computes the deductions for broken rules. `policy` is `None` if the tests are not scored by rule.
-    pub(crate) fn deduct(&mut self, policy: Option<DeductionPolicy>) {
-        let tests = Vec::from_iter(self.tests.iter().map(GradedTest::scored));
-        (self.deductions, self.deduction) = (policy.map(|it| it.apply(&tests)).unwrap_or_default(), policy);
-    }
-
-    /// Whether release 2026.12.1 has scored these results by rule. Its formula could lower the points for a repair.
-    pub(crate) fn has_earlier_formula(&self) -> bool {
-        self.scoring == Scoring::ByRule && self.deduction.is_none()
-    }
-
-    /// The share of one test in the deductions.
-    pub(crate) fn deductions_of(&self, test: &GradedTest) -> Vec<Deduction> {
-        self.deduction.map(|policy| policy.apply(&[test.scored()])).unwrap_or_default()
-    }
-
-    /// The points of a test after its deductions.
-    pub(crate) fn points_left(&self, test: &GradedTest) -> f64 {
-        self.deductions_of(test).iter().fold(test.points, |left, it| total([left, -it.points].into_iter()))
     }
 
     pub(crate) fn is_published(&self, seed: u64) -> bool {
@@ -339,21 +290,12 @@ impl Results {
     pub(crate) fn is_final(&self) -> bool {
         self.state.is_final()
     }
-
-    pub(crate) fn points_max(&self) -> f64 {
-        total(self.tests.iter().map(|test| test.points_max))
-    }
-
-    /// The points after the deductions for broken rules: none until grading is complete.
-    pub(crate) fn final_points(&self) -> f64 {
-        if self.state == State::Unfinished { 0.0 } else { self.points() }
-    }
 }
 
-impl State {
+impl GradeState {
     /// Whether the points count. Otherwise the grader has not finished, through no known fault of the student.
     pub(crate) fn is_final(&self) -> bool {
-        matches!(self, State::Graded | State::Refused(_))
+        matches!(self, GradeState::Graded | GradeState::Refused(_))
     }
 }
 
@@ -370,7 +312,7 @@ impl GradedTest {
             name: name.to_owned(),
             lab,
             visibility,
-            status: Status::NotRun,
+            status: TestStatus::NotRun,
             points: 0.0,
             points_max,
             passed: 0,
@@ -382,7 +324,7 @@ impl GradedTest {
             report: String::new(),
             cause: None,
             after: Vec::new(),
-            breaches: Vec::new(),
+            violations: Vec::new(),
             locations: BTreeMap::new(),
             traces: String::new(),
             cpu_s: 0.0,
@@ -393,7 +335,7 @@ impl GradedTest {
     }
 
     /// Gives the test a status without a run, for this reason.
-    pub(crate) fn leave(&mut self, status: Status, why: &str) {
+    pub(crate) fn leave(&mut self, status: TestStatus, why: &str) {
         (self.status, self.known, self.headline) = (status, 0, why.to_owned());
     }
 
@@ -401,13 +343,8 @@ impl GradedTest {
         short_name(&self.name)
     }
 
-    fn scored(&self) -> ScoredTest<'_> {
-        let GradedTest { lab, points, points_max, breaches: ref violations, .. } = *self;
-        ScoredTest { lab, points, points_max, breaches: violations, is_untested: self.is_untested() }
-    }
-
     pub(crate) fn broken_rules(&self) -> Vec<&'static str> {
-        self.breaches.iter().filter_map(|it| Some(rules::named(it.example.rule.as_ref()?)?.id)).collect()
+        self.violations.iter().filter_map(|it| Some(rules::named(it.example.rule.as_ref()?)?.id)).collect()
     }
 
     /// Whether it has failed by the violation with this key.
@@ -417,49 +354,11 @@ impl GradedTest {
 
     /// Whether it has passed without a tolerated violation.
     pub(crate) fn is_flawless(&self) -> bool {
-        self.status == Status::Passed && self.breaches.is_empty()
-    }
-
-    /// The number of passed runs, such as `29 of 30`, with a note about runs that were not tried.
-    pub(crate) fn runs(&self) -> String {
-        if self.known < self.wanted && self.status == Status::Passed {
-            return format!(
-                "{0} of {0} runs passed (no time for {1} more)",
-                self.known,
-                self.wanted - self.known
-            );
-        }
-        let tried = if self.known < self.wanted && self.status == Status::Failed {
-            let why = if self.passed == 0 {
-                "not tried, as none had passed"
-            } else {
-                "not tried or without a result"
-            };
-            format!(" ({} {why})", self.wanted - self.known)
-        } else {
-            String::new()
-        };
-        format!("{} of {} runs passed{tried}", self.passed, self.wanted)
-    }
-
-    /// Its result for the staff, with a seed that may be secret.
-    pub(crate) fn line(&self) -> String {
-        match (self.headline.as_str(), self.seed) {
-            ("", _) => {
-                let rules = self.broken_rules();
-                let broken_rules = (!rules.is_empty()).then(|| format!("they broke {}", rules.join(", ")));
-                let remarks = self.warnings.remark(self.passed.into()).into_iter().chain(broken_rules);
-                remarks.fold(self.runs(), |line, remark| format!("{line}; {remark}"))
-            }
-            (headline, Some(seed)) => format!("{}; seed {seed}: {headline}", self.runs()),
-            // If there was no run, the reason is enough.
-            (headline, None) if self.known == 0 => headline.to_owned(),
-            (headline, None) => format!("{}; {headline}", self.runs()),
-        }
+        self.status == TestStatus::Passed && self.violations.is_empty()
     }
 
     pub(crate) fn is_untested(&self) -> bool {
-        self.status == Status::Passed && self.warnings.is_untested(self.passed.into())
+        self.status == TestStatus::Passed && self.warnings.is_untested(self.passed.into())
     }
 }
 
@@ -474,41 +373,27 @@ pub(crate) mod tests {
             let mut test = GradedTest::waiting(name, lab, Visibility::Visible, 2.0, 30);
             test.status = status;
             (test.passed, test.known) = (passed, 30);
-            test.points = if status == Status::Passed { 2.0 } else { 0.0 };
+            test.points = if status == TestStatus::Passed { 2.0 } else { 0.0 };
             test.headline.clear();
             test.cpu_s = 1.25;
             test
         };
-        let mut failed = test("lab_2b::backup_2B", Status::Failed, 29);
+        let mut failed = test("lab_2b::backup_2B", TestStatus::Failed, 29);
         failed.seed = Some(17);
         failed.headline = "server 2 applied `<b>&\"'` at index 2".into();
         failed.report =
             "</script>]]><b>hostile</b> | `x` \u{1b}[31m\u{0}\nto see it again: LAB_SEED=17".into();
-        let mut unknown = test("lab_2b::count_2B", Status::NotJudged, 3);
+        let mut unknown = test("lab_2b::count_2B", TestStatus::NotJudged, 3);
         (unknown.known, unknown.headline) = (3, "the grader broke".into());
-        let mut hidden = test("extra::secret_2B", Status::Failed, 0);
+        let mut hidden = test("extra::secret_2B", TestStatus::Failed, 0);
         (hidden.visibility, hidden.headline) = (Visibility::Hidden, "confidential".into());
         let mut results = Results::unfinished("lab <2B>", "alice.zip");
-        results.state = State::Incomplete;
-        results.tests = vec![test("lab_2b::basic_agree_2B", Status::Passed, 30), failed, unknown, hidden];
+        results.state = GradeState::Incomplete;
+        results.tests = vec![test("lab_2b::basic_agree_2B", TestStatus::Passed, 30), failed, unknown, hidden];
         results.notes = vec!["raft/Cargo.toml was ignored".into()];
         results.staff_notes = vec!["for staff only".into()];
         results.published = Some(Published { first: 1, count: 20 });
         results.seconds = 61.25;
         results
-    }
-
-    #[test]
-    fn a_line_gives_passed_runs_and_the_failed_seed() {
-        let results = example();
-        let lines: Vec<_> = results.tests.iter().map(GradedTest::line).collect();
-        assert_eq!(lines[0], "30 of 30 runs passed");
-        assert!(lines[1].starts_with("29 of 30 runs passed; seed 17: server 2 applied"), "{}", lines[1]);
-        assert_eq!(lines[2], "3 of 30 runs passed; the grader broke");
-        let mut hopeless = results.tests[3].clone();
-        hopeless.known = 3;
-        assert!(hopeless.line().contains("0 of 30 runs passed (27 not tried, as none had passed)"));
-        (hopeless.known, hopeless.seed, hopeless.headline) = (0, None, "it does not compile".into());
-        assert_eq!(hopeless.line(), "it does not compile");
     }
 }
