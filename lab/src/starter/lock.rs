@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
-use toml_edit::{DocumentMut, Value};
+use toml_edit::{DocumentMut, Item, Value};
 
 #[derive(Deserialize)]
 struct Lock {
@@ -27,6 +27,13 @@ fn name_and_version(dependency: &str) -> (&str, Option<&str>) {
     (words.next().unwrap_or_default(), words.next())
 }
 
+/// Whether `package` loses this dependency without the workspace packages `left_out`.
+fn loses(package: &str, dependency: &str, left_out: &[&str]) -> bool {
+    // A lock file does not say who turns a feature on. Only the grader's `zip` asks for this one, for WebAssembly.
+    let is_for_grader = package == "getrandom" && matches!(dependency, "js-sys" | "wasm-bindgen");
+    left_out.contains(&dependency) || is_for_grader && left_out.contains(&"labgrade")
+}
+
 /// The places of the workspace's packages other than `left_out`, and of everything that they need.
 fn needed(packages: &[Package], left_out: &[&str]) -> Result<BTreeSet<usize>, String> {
     let places = |is_it: &dyn Fn(&Package) -> bool| -> Vec<usize> {
@@ -39,7 +46,8 @@ fn needed(packages: &[Package], left_out: &[&str]) -> Result<BTreeSet<usize>, St
             continue;
         }
         let dependencies = packages[place].dependencies.iter().map(|it| name_and_version(it));
-        for (name, version) in dependencies.filter(|(name, _)| !left_out.contains(name)) {
+        for (name, version) in dependencies.filter(|(name, _)| !loses(&packages[place].name, name, left_out))
+        {
             let found = places(&|it| it.name == name && version.is_none_or(|version| it.version == version));
             if found.is_empty() {
                 return Err(format!("there is no package {name}"));
@@ -62,8 +70,10 @@ pub(crate) fn without(lock: &str, left_out: &[&str]) -> Result<String, String> {
     for place in (0..packages.len()).rev().filter(|place| !needed.contains(place)) {
         tables.remove(place);
     }
-    for dependencies in tables.iter_mut().filter_map(|table| table.get_mut("dependencies")?.as_array_mut()) {
-        dependencies.retain(|it| it.as_str().is_none_or(|name| !left_out.contains(&name)));
+    for (table, place) in tables.iter_mut().zip(&needed) {
+        let Some(dependencies) = table.get_mut("dependencies").and_then(Item::as_array_mut) else { continue };
+        dependencies
+            .retain(|it| it.as_str().is_none_or(|name| !loses(&packages[*place].name, name, left_out)));
         for dependency in dependencies.iter_mut() {
             let (name, _) = name_and_version(dependency.as_str().unwrap_or_default());
             if is_alone(name) {
