@@ -4,7 +4,7 @@
 //! | command | what it does | exit codes |
 //! |---|---|---|
 //! | `run` | runs tests over some seeds, with progress, a summary, and recorded failures | 0, 1, 2, 3, 130 |
-//! | `stress` | tries thousands of seeds, groups failures by cause, and continues after an interruption | 0, 1, 2, 3, 130 |
+//! | `stress` | `run` with thousands of seeds, which continues after an interruption | 0, 1, 2, 3, 130 |
 //! | `replay` | repeats one run, records everything, and shows the lines that led to its failure | 0, 1, 2, 3 |
 //! | `explain` | another name of `replay` | 0, 2 |
 //! | `debug` | repeats one run under gdb, and shows the variables at its events | 0, 2 |

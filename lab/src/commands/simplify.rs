@@ -50,7 +50,7 @@ pub struct Args {
     time: Option<String>,
 }
 
-/// For how many failures `run` and `stress` search without being asked. Each has a different symptom.
+/// For how many failures `run --all-reports` searches without being asked. Each has a different symptom.
 const AUTOMATIC_MAX: usize = 3;
 
 /// Runs `cargo lab simplify`.

@@ -15,6 +15,7 @@ pub mod recorded_run;
 pub mod seed;
 pub mod self_test;
 pub mod suite;
+pub(crate) mod test_lines;
 pub mod time;
 pub mod workspace;
 

@@ -2,7 +2,7 @@
 //! once. The result is one [`Tally`] for each test.
 //! `cargo lab run` and `watch` use it, and so does [`Suite::run`], which runs a single test.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::time::Duration;
 
@@ -11,14 +11,13 @@ use crossbeam_channel::never;
 use crate::engine::batches::Batches;
 use crate::engine::protocol::Instructions;
 use crate::engine::suite::{RunOptions, Seeds, Suite, TestResult};
+use crate::engine::test_lines::TestLines;
 use crate::engine::time::Time;
-use crate::engine::workspace::Selection;
+use crate::engine::workspace::{Selection, Test};
 use crate::engine::{Engine, Plan, Unit, unit_size};
 use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::tally::{FirstFailure, Outcome, Tally};
+use crate::outcome::tally::{Outcome, Tally};
 use crate::outcome::verdict::{FailedSeed, TestVerdict};
-use crate::terminal::progress_display::Board;
-use crate::terminal::text::{counted, one_line};
 
 /// When this many runs of a test have failed and none has passed, the remaining seeds are skipped.
 const HOPELESS: u32 = 8;
@@ -53,21 +52,14 @@ struct QueuedTest {
     /// Whether the test failed when it last ran.
     failed_before: bool,
     has_begun: bool,
-    /// The seed whose failure was printed before the test had ended.
-    announced_seed: Option<u64>,
-    is_reported: bool,
 }
 
 pub(crate) struct Queue {
     tests: Vec<QueuedTest>,
     time: Time,
-    /// The failures whose headlines were printed, with the names of their tests.
-    printed: Vec<(FirstFailure, String)>,
-    /// The rules and locations of the failures that were shown.
-    announced: BTreeSet<String>,
     stop: Stop,
     /// `None` if the queue prints nothing.
-    board: Option<Board>,
+    lines: Option<TestLines>,
 }
 
 impl Queue {
@@ -77,9 +69,9 @@ impl Queue {
         seeds: Vec<Batches>,
         time: Time,
         stop: Stop,
-        board: Option<Board>,
+        lines: Option<TestLines>,
     ) -> Queue {
-        let test = |(test, mut batches): (&crate::engine::workspace::Test, Batches)| {
+        let test = |(test, mut batches): (&Test, Batches)| {
             let mut tally = batches.tally();
             let waiting = batches.next(&mut tally).unwrap_or_default().into();
             let (name, doubtful, symptoms) =
@@ -94,12 +86,10 @@ impl Queue {
                 units: 0,
                 failed_before: false,
                 has_begun: false,
-                announced_seed: None,
-                is_reported: false,
             }
         };
         let tests = selection.tests.iter().zip(seeds).map(test).collect();
-        Queue { tests, time, printed: Vec::new(), announced: BTreeSet::new(), stop, board }
+        Queue { tests, time, stop, lines }
     }
 
     /// Starts with the tests that failed when they last ran, because they are the most likely to fail now.
@@ -131,49 +121,20 @@ impl Queue {
         self.tests.into_iter().map(tally).collect()
     }
 
-    /// Prints the failure of a test without waiting for its other seeds. Prints each rule or location only once,
-    /// because one bug often fails many tests.
-    fn announce(&mut self, test: usize) {
-        let QueuedTest { name, tally, announced_seed, .. } = &mut self.tests[test];
-        let (Some(board), Some(first)) = (&mut self.board, &tally.first) else { return };
-        if self.announced.insert(first.key.clone()) && tally.tried() < tally.wanted {
-            let FailedSeed { seed, headline, .. } = &first.failure;
-            board.print(&one_line(&format!("failing {name} with seed {seed}: {headline}")));
-            *announced_seed = Some(*seed);
-        }
-    }
-
     /// Updates the display of a test and of the total.
     fn show(&mut self, test: usize) {
-        let Some(board) = &mut self.board else { return };
-        let test = &mut self.tests[test];
-        let name = test.name.clone();
-        if test.is_over() && !test.is_reported {
-            test.is_reported = true;
-            board.idle(&name);
-            let first = test.tally.first.as_ref();
-            let likeness = self
-                .printed
-                .iter()
-                .find_map(|(known, test)| Some(format!("{} as {test}", first?.shared_with(known)?)));
-            let is_announced = first.is_some_and(|first| test.announced_seed == Some(first.failure.seed));
-            board.print(&line(
-                &test.tally,
-                &name,
-                likeness.as_deref().or(is_announced.then_some("see above")),
-            ));
-            self.printed.extend(first.filter(|_| likeness.is_none()).map(|first| (first.clone(), name)));
-        } else if test.units > 0 {
-            board.doing(&name, progress(&test.tally, &name));
+        let Some(lines) = &mut self.lines else { return };
+        let (tests, test) = (&self.tests, &self.tests[test]);
+        if test.is_over() {
+            lines.finish(&test.name, &test.tally);
         } else {
-            board.idle(&name);
+            lines.update(&test.name, &test.tally, test.units > 0);
         }
-        let tests = &self.tests;
-        board.whole(|| {
+        lines.board.whole(|| {
             let sum = |of: fn(&Tally) -> u32| tests.iter().map(|test| of(&test.tally)).sum::<u32>();
-            let over = tests.iter().filter(|test| test.is_reported).count();
-            let (tried, failed) = (sum(|tally| tally.passed + tally.failed), sum(|tally| tally.failed));
-            let wanted = sum(|tally| tally.wanted);
+            let over = tests.iter().filter(|test| test.is_over()).count();
+            let (tried, failed, wanted) =
+                (sum(Tally::tried), sum(|tally| tally.failed), sum(|tally| tally.wanted));
             format!("{over} of {} tests, {tried} of {wanted} runs, {failed} failed", tests.len())
         });
     }
@@ -228,14 +189,14 @@ impl Plan for Queue {
         match queued.doubtful.remove(&seed) {
             None if is_doubtful => drop(queued.doubtful.insert(seed, run)),
             earlier => {
-                if let (Some(earlier), Some(board)) = (earlier, &mut self.board) {
+                if let (Some(earlier), Some(lines)) = (earlier, &mut self.lines) {
                     let (name, headline) = (&queued.name, FailedSeed::new(seed, &earlier.violation).headline);
                     let alone = match run.result {
                         RunResult::Passed => "passed alone",
                         RunResult::Failed => "failed alone too",
                         RunResult::Unknown => "was inconclusive alone",
                     };
-                    board.print(&format!(
+                    lines.board.print(&format!(
                         "{name}: seed {seed} failed in parallel with other tests, and {alone}. The failure \
                          was: {headline}"
                     ));
@@ -243,7 +204,9 @@ impl Plan for Queue {
                 queued.count(seed, run);
             }
         }
-        self.announce(test);
+        if let Some(lines) = &mut self.lines {
+            lines.announce(&queued.name, &queued.tally, queued.tally.tried() < queued.tally.wanted);
+        }
         self.show(test);
         Ok(())
     }
@@ -265,7 +228,7 @@ impl Plan for Queue {
     }
 
     fn wait(&mut self) {
-        self.board.iter_mut().for_each(Board::wait);
+        self.lines.iter_mut().for_each(|lines| lines.board.wait());
     }
 
     fn has_enough(&self) -> bool {
@@ -295,52 +258,13 @@ impl QueuedTest {
     }
 }
 
-fn progress(tally: &Tally, name: &str) -> String {
-    let failed = if tally.failed > 0 { format!(", {} failed", tally.failed) } else { String::new() };
-    let cpu = tally.cpu.as_secs_f64();
-    format!("{name:<32} {:>5} of {} seeds{failed}, {cpu:.1} s CPU", tally.tried(), tally.wanted)
-}
-
-/// The final line for a test. `likeness` refers to an earlier failure, and replaces the headline.
-fn line(tally: &Tally, name: &str, likeness: Option<&str>) -> String {
-    let Tally { wanted, passed, failed, .. } = *tally;
-    let cpu = tally.cpu.as_secs_f64();
-    let remark = tally.warnings.remark(passed.into()).map_or(String::new(), |remark| format!("; {remark}"));
-    let seeds = if tally.tried() == 1 { "seed" } else { "seeds" };
-    match tally.outcome() {
-        Outcome::Passed => format!("ok      {name:<32} {passed:>5} {seeds}, {cpu:.1} s CPU{remark}"),
-        Outcome::Untested => format!("untried {name:<32} {passed:>5} {seeds}, {cpu:.1} s CPU{remark}"),
-        Outcome::Failed(first) => {
-            let left = wanted - tally.tried() - tally.unknown.len() as u32;
-            let left = if left > 0 { format!(" ({left} not tried)") } else { String::new() };
-            let share = format!("{failed:>5} of {} {seeds} failed{left}", tally.tried());
-            let said = likeness.unwrap_or(&first.failure.headline);
-            one_line(&format!("FAILED  {name:<32} {share}; seed {}: {said}", first.failure.seed))
-        }
-        Outcome::TooSlow(why) => format!("FAILED  {name:<32} {why}"),
-        Outcome::Inconclusive { seed: Some(seed), why } => {
-            format!(
-                "unknown {name:<32} {}; seed {seed}: {why}",
-                counted(tally.unknown.len(), "inconclusive seed")
-            )
-        }
-        Outcome::Inconclusive { seed: None, why } => format!("unknown {name:<32} {why}"),
-        Outcome::Unfinished => format!("stopped {name:<32} {passed:>5} of {wanted} seeds passed so far"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::course::labs::Lab;
-    use crate::engine::workspace::Test;
+    use crate::engine::test_lines::line;
 
     fn plan(seeds: &[&[u64]]) -> Queue {
-        let names = ["lab::a_2A", "lab::b_2A"];
-        let test =
-            |name: &&str| Test { name: (*name).to_owned(), lab: Lab::of_test(name).unwrap(), suite: 0 };
-        let tests = names.iter().take(seeds.len()).map(test).collect();
-        let selection = Selection { suites: Vec::new(), tests };
+        let selection = Selection::invented(&["lab::a_2A", "lab::b_2A"][..seeds.len()]);
         let seeds = seeds.iter().map(|seeds| Batches::one(seeds.to_vec())).collect();
         Queue::new(&selection, seeds, Time::Sim, Stop::AfterSlowFailures, None)
     }
@@ -349,19 +273,19 @@ mod tests {
         FinishedRun { result: run_result, ..FinishedRun::unknown("it is wrong") }
     }
 
-    /// Runs a queue in which `becomes` gives the result for each test and seed. Returns the number of runs.
-    fn carried_out(plan: &mut Queue, becomes: impl Fn(usize, u64) -> RunResult) -> usize {
-        carried_out_at(plan, Duration::from_millis(1), becomes)
+    /// Runs a queue in which `result_of` gives the result for each test and seed. Returns the number of runs.
+    fn carried_out(plan: &mut Queue, result_of: impl Fn(usize, u64) -> RunResult) -> usize {
+        carried_out_at(plan, Duration::from_millis(1), result_of)
     }
 
     /// Like [`carried_out`], with this CPU time for each run.
-    fn carried_out_at(plan: &mut Queue, cpu: Duration, becomes: impl Fn(usize, u64) -> RunResult) -> usize {
+    fn carried_out_at(plan: &mut Queue, cpu: Duration, result_of: impl Fn(usize, u64) -> RunResult) -> usize {
         let mut runs = 0;
         while let Some(Unit { test, seeds, .. }) = plan.next().filter(|_| !plan.has_enough()) {
             let cpu = cpu * seeds.len() as u32;
             for seed in seeds {
                 runs += 1;
-                plan.ran(test, seed, run(becomes(test, seed))).unwrap();
+                plan.ran(test, seed, run(result_of(test, seed))).unwrap();
             }
             plan.ended(test, cpu).unwrap();
         }

@@ -300,6 +300,16 @@ fn no_such_test(filter: &str, tests: &[String], names: &Names) -> String {
 }
 
 #[cfg(test)]
+impl Selection {
+    /// Tests with these full names, and without a suite.
+    pub(crate) fn invented(names: &[&str]) -> Selection {
+        let test =
+            |name: &&str| Test { name: (*name).to_owned(), lab: Lab::of_test(name).unwrap(), suite: 0 };
+        Selection { suites: Vec::new(), tests: names.iter().map(test).collect() }
+    }
+}
+
+#[cfg(test)]
 mod tests {
     use super::*;
 

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use suite_protocol::counterexample::Counterexample;
-use suite_protocol::{Measurement, RelaxedCheck, ToleratedViolation, Violation, Warning};
+use suite_protocol::{Measurement, RelaxedCheck, SourceLocation, ToleratedViolation, Violation, Warning};
+
+use crate::starter::student_files::is_student_file;
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +71,24 @@ impl FinishedRun {
     /// Whether the run has failed in real time, in a way that a busy machine can explain.
     pub(crate) fn may_blame_machine(&self) -> bool {
         self.result == RunResult::Failed && self.warnings.contains(&Warning::busy_machine())
+    }
+
+    /// File and line of the failure, if it is in the student's code.
+    pub(super) fn student_line(&self) -> Option<String> {
+        let location: SourceLocation = self.violation.place.as_ref()?.parse().ok()?;
+        is_student_file(&location.file).then(|| location.without_column().to_string())
+    }
+
+    /// The title under which reports group this failure. It names only what the failures of a group share, because they
+    /// may still come from different bugs.
+    pub(crate) fn group(&self) -> String {
+        let diagnosis = self.diagnosis.as_ref().map_or(String::new(), |name| format!(", diagnosis {name}"));
+        match (&self.violation.rule, self.student_line()) {
+            (Some(rule), Some(line)) => format!("rule {rule} at {line}"),
+            (None, Some(line)) => format!("panic at {line}"),
+            (Some(rule), None) => format!("rule {rule}{diagnosis}"),
+            (None, None) => format!("failure without a rule{diagnosis}"),
+        }
     }
 
     pub(super) fn violation_of(tolerated: &ToleratedViolation) -> Violation {

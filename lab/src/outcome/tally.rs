@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use suite_protocol::{SourceLocation, Violation};
+use suite_protocol::Violation;
 
 use super::cause::Signature;
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
 use super::violation_summary::ViolationSummaries;
 use super::warnings::Warnings;
-use crate::starter::student_files::is_student_file;
 
 /// The results of a test so far.
 #[derive(Debug, Default)]
@@ -71,8 +70,10 @@ pub enum Outcome<'a> {
 pub struct FirstFailure {
     pub failure: FailedSeed,
     pub cause: Signature,
-    #[deprecated(note = "use `key`")]
-    pub symptom: String,
+    /// The title under which reports [group](FinishedRun::group) it.
+    pub(crate) group: String,
+    /// File and line of the failure, if it is in the student's code.
+    student_line: Option<String>,
     /// The full text of the failed check.
     pub text: String,
     /// File, line and column, if the failure has a location.
@@ -89,6 +90,11 @@ impl Tally {
     pub fn new(seeds: &[u64]) -> Tally {
         let open: BTreeMap<u64, usize> = seeds.iter().copied().zip(0..).collect();
         Tally { wanted: open.len() as u32, open, ..Tally::default() }
+    }
+
+    /// Accepts results for further seeds, without requiring them. The smallest failing one comes first.
+    pub(crate) fn allow_seeds(&mut self, seeds: &[u64]) {
+        self.open.extend(seeds.iter().map(|seed| (*seed, *seed as usize)));
     }
 
     /// Adds the result of a seed, unless the seed has one already or does not belong to the test.
@@ -168,20 +174,14 @@ impl FirstFailure {
     pub fn of(seed: u64, run: FinishedRun) -> FirstFailure {
         let (failure, cause) = (FailedSeed::of(seed, &run), Signature::of(&run));
         let (key, after) = (run.violation.key(), run.rules_broken_before(&run.violation));
+        let (group, student_line) = (run.group(), run.student_line());
         let Violation { text, place, .. } = *run.violation;
-        #[allow(deprecated)]
-        FirstFailure { failure, cause, symptom: key.clone(), text, place, report: run.text, key, after }
-    }
-
-    /// File and line of the failure, if it is in the student's code.
-    pub(crate) fn student_line(&self) -> Option<String> {
-        let location: SourceLocation = self.place.as_ref()?.parse().ok()?;
-        is_student_file(&location.file).then(|| location.without_column().to_string())
+        FirstFailure { failure, cause, group, student_line, text, place, report: run.text, key, after }
     }
 
     /// If one report is enough for both failures, the feature that they share, in words.
     pub(crate) fn shared_with(&self, other: &FirstFailure) -> Option<&'static str> {
-        let rule_and_line = |it: &FirstFailure| it.failure.rule.clone().zip(it.student_line());
+        let rule_and_line = |it: &FirstFailure| it.failure.rule.clone().zip(it.student_line.clone());
         match (rule_and_line(self), rule_and_line(other)) {
             (None, None) => (self.cause == other.cause).then(|| self.cause.shared()),
             (one, other) => (one == other).then_some("the same rule and line"),

@@ -120,7 +120,7 @@ fn each_command_shows_the_failure_before_it_searches() {
     let root = place.path();
     for (line, search, result) in [
         ("run 3A --first-seed 1", SEARCHING, "next: cargo lab play --counterexample"),
-        ("stress 3A --seeds 2", SEARCHING, "in 1 move:"),
+        ("stress 3A --seeds 2", SEARCHING, "next: cargo lab play --counterexample"),
         ("watch 3A --once", "in 1 move:", "timeline "),
         ("simplify c_3A 1 --save twice", SEARCHING, "Saved as kvraft/scenarios/twice.txt"),
     ] {

@@ -286,7 +286,7 @@ fn stress_groups_failures_by_cause_and_continues() {
     let place = tree(BAD);
     let said = output(place.path(), "stress 2B 2A --seeds 20", 1);
     let causes = "FAILED  b_2B: 16 of 20 seeds
-      14 x  failure at raft/src/lib.rs:1:1
+      14 x  panic at raft/src/lib.rs:1
             seeds 5, 6, 7, 8, 9, ..
             index 5 is lost
             cargo lab replay b_2B 5
@@ -296,10 +296,14 @@ fn stress_groups_failures_by_cause_and_continues() {
             cargo lab replay b_2B 10
 ";
     assert_says(&said, &[causes, "40 seeds were tried in all, 16 of them failed", "40 runs in "]);
+    assert_says(&said, &["---- b_2B with seed 5 ----", "next: cargo lab replay b_2B 5"]);
     assert_says(&output(place.path(), "replay b_2B", 1), &["seed 5"]);
     assert_says(&output(place.path(), "status --json", 0), &["index 5 is lost"]);
     let said = output(place.path(), "stress 2B 2A --seeds 25", 1);
     assert_says(&said, &["40 runs of this build are known already", "10 runs in ", "b_2B: 21 of 25 seeds"]);
+    // A session without any run still reports the known failure, and fails.
+    let said = output(place.path(), "stress 2B --seeds 25", 1);
+    assert_says(&said, &["\n0 runs in ", "next: cargo lab replay b_2B 5"]);
     let (said, _) = lab(place.path(), &["stress", "2B", "2A", "--seeds", "4", "--fresh"]);
     assert_says(&said, &["8 runs in ", "8 seeds were tried in all, 0 of them failed"]);
     // Another build starts without results.
@@ -334,7 +338,7 @@ fn ctrl_c_ends_stress_with_a_summary() {
         .spawn()
         .unwrap();
     let mut errors = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
-    assert!(errors.by_ref().any(|line| line.starts_with("FAILED  a_2A with seed 1: index 1 is lost")));
+    assert!(errors.by_ref().any(|line| line.starts_with("failing a_2A with seed 1: index 1 is lost")));
     let pid = rustix::process::Pid::from_child(&child);
     rustix::process::kill_process(pid, rustix::process::Signal::INT).unwrap();
     let Output { status, stdout, .. } = child.wait_with_output().unwrap();
@@ -343,7 +347,7 @@ fn ctrl_c_ends_stress_with_a_summary() {
     assert_says(
         &said,
         &[
-            "failure at raft/src/lib.rs:1:1\n            seeds 1",
+            "panic at raft/src/lib.rs:1\n            seeds 1",
             "\n1 of 1 test ran; the fewest seeds that one got: ",
             "interrupted; the same command continues from here, for about ",
         ],
@@ -366,7 +370,7 @@ fn stress_continues_with_the_build_it_started_with() {
     command.current_dir(place.path()).env_remove("CARGO_TARGET_DIR");
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut errors = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
-    assert!(errors.by_ref().any(|line| line.starts_with("FAILED  a_2A with seed 1: ")));
+    assert!(errors.by_ref().any(|line| line.starts_with("failing a_2A with seed 1: ")));
     let find =
         Command::new("find").arg(place.path().join("target/debug")).args(["-name", "suite-*"]).output();
     let found = String::from_utf8(find.unwrap().stdout).unwrap();

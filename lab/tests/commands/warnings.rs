@@ -21,11 +21,11 @@ fn run_status_and_stress_show_warnings_and_tests_that_tested_nothing() {
     assert_says(&lab(place.path(), &["status", "2B", "--json"]).0, &["\"untested_runs\": 5"]);
     // The second session adds to what the first has saved.
     for (seeds, counted) in
-        [("10", "it is odd (in 5 of 10 runs, first with seed 2)"), ("12", "(in 6 of 12 runs")]
+        [("10", "a_2A (5 of 10 runs)\n  replay  cargo lab replay a_2A 2\n"), ("12", "a_2A (6 of 12 runs)")]
     {
         let (said, code) = lab(place.path(), &["stress", "2A", "2B", "--seeds", seeds]);
         assert_eq!(code, Some(0), "{said}");
-        assert_says(&said, &[counted, "warning b_2B: no run met the test's precondition"]);
+        assert_says(&said, &[counted, "without meeting the test's precondition: b_2B\n"]);
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use crate::course::steps::Language;
 use crate::engine::workspace::{Selection, Test};
-use crate::outcome::cause::Signature;
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::terminal::text::{counted, one_line};
 use crate::tracking::step_order::StepOrder;
@@ -65,12 +64,11 @@ pub(super) fn in_order<'a>(
 /// One entry for each rule and line of the student's code, with the number of its tests and the earliest one. The
 /// entry of the report comes first, and then the largest.
 pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
-    let mut entries: Vec<(String, &str, usize)> = Vec::new();
+    let mut entries: Vec<(&str, &str, usize)> = Vec::new();
     for FailedTest { name, first, .. } in failed {
-        let title = title(first);
-        match entries.iter_mut().find(|(known, ..)| *known == title) {
+        match entries.iter_mut().find(|(known, ..)| *known == first.group) {
             Some((.., count)) => *count += 1,
-            None => entries.push((title, name, 1)),
+            None => entries.push((&first.group, name, 1)),
         }
     }
     if let [_reported, others @ ..] = &mut entries[..] {
@@ -83,20 +81,6 @@ pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
     match entries.iter().skip(ENTRIES_MAX).map(|(.., count)| count).sum::<usize>() {
         0 => text,
         others => text + &format!("{others:>4} x  something else\n"),
-    }
-}
-
-/// Names only what the failures of an entry share, because they may still come from different bugs.
-fn title(first: &FirstFailure) -> String {
-    let diagnosis = match &first.cause {
-        Signature::Diagnosis { name, .. } => format!(", diagnosis {name}"),
-        _ => String::new(),
-    };
-    match (&first.failure.rule, first.student_line()) {
-        (Some(rule), Some(line)) => format!("rule {rule} at {line}"),
-        (None, Some(line)) => format!("panic at {line}"),
-        (Some(rule), None) => format!("rule {rule}{diagnosis}"),
-        (None, None) => format!("failure without a rule{diagnosis}"),
     }
 }
 

@@ -10,6 +10,7 @@ mod costs;
 mod failed_tests;
 mod failures;
 mod scenarios;
+pub(super) mod session;
 mod table;
 mod warnings;
 
@@ -18,24 +19,18 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use crate::commands::env_vars;
-use crate::commands::simplify;
-use crate::course::labs::Lab;
 use crate::engine::batches::Batches;
 use crate::engine::queue::{Queue, Stop};
 use crate::engine::self_test;
+use crate::engine::test_lines::TestLines;
 use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test, Workspace};
-use crate::engine::{Engine, Over, fresh_seed, usual_seeds};
+use crate::engine::{Over, fresh_seed, usual_seeds};
 use crate::grading::policy::Policy;
-use crate::grading::preview::Preview;
-use crate::outcome::tally::{Outcome, Tally};
 use crate::system::exit;
 use crate::system::signals::interrupts;
-use crate::terminal::progress_display::Board;
-use crate::terminal::text::folded;
-use crate::tracking::saved_results::{Progress, Sources};
-use crate::tracking::step_order::StepOrder;
-use failures::Reports;
+use crate::tracking::saved_results::Progress;
+use session::{ReportOptions, Session, has_tolerated_violations};
 
 /// Runs tests over many seeds, with progress and a summary
 ///
@@ -117,121 +112,36 @@ fn run_tests(
     filters: &[String],
     policy: Option<Policy>,
 ) -> io::Result<u8> {
-    let (sources, preview) = (Sources::read(workspace.root()), Preview::of(workspace.root()));
-    let selection = match &policy {
-        Some(policy) => select_graded(workspace, filters, policy)?,
-        None => workspace.select(filters)?,
-    };
-    let time = Time::choose(args.time);
-    let seeds = seeds(args, policy.as_ref(), &selection, time)?;
-    let instructions = policy.as_ref().map(Policy::instructions).unwrap_or_default();
-    let engine = Engine { selection: &selection, time, instructions, interrupts: &interrupts()? };
+    let session = Session::begin(workspace, filters, args.time, policy)?;
+    let seeds = seeds(args, session.policy.as_ref(), &session.selection, session.time)?;
     if args.save_costs {
-        return costs::save(workspace.root(), &engine).map(|()| 0);
+        return costs::save(workspace.root(), &session.engine()).map(|()| 0);
     }
-    let stop = if policy.is_some() { Stop::Never } else { Stop::AfterSlowFailures };
+    let stop = if session.policy.is_some() { Stop::Never } else { Stop::AfterSlowFailures };
     // If the file cannot be read, `save_results` reports that.
     let progress = Progress::read(workspace.root()).unwrap_or_default();
-    let mut queue = Queue::new(&selection, seeds, time, stop, Some(Board::new()))
+    let limitations = self_test::limitations(&session.selection.suites, session.time);
+    let mut queue = Queue::new(&session.selection, seeds, session.time, stop, Some(TestLines::new()))
         .failed_first(|test| progress.failed_seed(test).is_some());
-    let limitations = self_test::limitations(&selection.suites, time);
-    let over = engine.carry_out(None, &mut queue)?;
+    let over = session.engine().carry_out(None, &mut queue)?;
     let slow_failures = queue.slow_failures();
     let tallies = queue.into_tallies();
-    if let Err(error) = save_results(workspace, &sources, &selection, &tallies) {
-        eprintln!("warning: the results were not stored for `cargo lab status`: {error}");
-    }
-    print!("{}", warnings::report(&selection, &tallies, limitations));
-    let has_failures = tallies.iter().any(|tally| tally.first.is_some());
-    if has_failures && over != Over::Interrupted {
-        // This command also works in a tree without steps.
-        let course = StepOrder::read_with(workspace.root(), None, &Vec::from_iter(Lab::all())).ok();
-        let failed = failed_tests::in_order(&selection, &tallies, course.as_ref());
-        let tells_counterexamples = !args.no_simplify;
-        let reports = Reports {
-            root: workspace.root(),
-            selection: &selection,
-            time,
-            policy: policy.as_ref(),
-            tells_counterexamples,
-        };
-        if args.all_reports {
-            reports.print_all(&failed)?;
-            // The search enforces all rules, so it cannot reach a failure that follows another broken rule in its run.
-            let chosen = failed
-                .iter()
-                .filter(|failed| time == Time::Sim && tells_counterexamples && failed.first.after.is_empty());
-            let runs = chosen.map(|failed| (failed.test, failed.first.failure.seed, &*failed.first.key));
-            simplify::first_of_each_symptom(&selection, runs, engine.interrupts)?;
-        } else {
-            reports.print_clearest(&failed)?;
+    session.save_results(|progress, name, sources, test| {
+        if !has_tolerated_violations(&tallies[test]) {
+            progress.note_tally(name, sources, &tallies[test]);
         }
-    }
-    print!("\n{}", table::by_lab(&selection, &tallies, &workspace.names()?));
-    if let Some(policy) = &policy {
-        print!("{}", table::points(&selection, &tallies, policy, &preview, &workspace.names()?));
-    }
-    if time == Time::Sim && over != Over::Interrupted && (args.all_reports || !has_failures) {
-        match costs::tables(workspace.root(), &engine, &tallies) {
-            Ok(tables) => print!("{tables}"),
-            Err(error) => eprintln!("warning: the costs cannot be shown: {error}"),
-        }
-    }
+    });
+    let options = ReportOptions { all_reports: args.all_reports, searches: !args.no_simplify, limitations };
+    let code = session.report(&tallies, over, options)?;
     if let Some(times) = slow_failures.filter(|_| tallies.iter().any(|tally| tally.tried() < tally.wanted)) {
         println!(
             "stopped: {times} slow failures under one rule or at one location; fix that, then run the rest"
         );
     }
-    if time == Time::Real {
-        println!("{}", warnings::about_real_time(&args.filter));
+    if over == Over::Interrupted {
+        println!("interrupted: not all seeds were tried");
     }
-    preview.text().iter().for_each(|text| println!("\n{}", folded(text, 0)));
-    let any = |of: fn(&Outcome<'_>) -> bool| tallies.iter().any(|tally| of(&tally.outcome()));
-    let has_tolerated_violations = tallies.iter().any(has_tolerated_violations);
-    Ok(match over {
-        Over::Interrupted => {
-            println!("interrupted: not all seeds were tried");
-            exit::INTERRUPTED
-        }
-        _ if any(|outcome| outcome.is_failure())
-            || has_tolerated_violations
-            || policy.is_some() && selection.tests.iter().any(|test| preview.refuses(test.lab.package())) =>
-        {
-            exit::FAILED
-        }
-        _ if any(|outcome| matches!(outcome, Outcome::Inconclusive { .. })) => exit::UNKNOWN,
-        _ => 0,
-    })
-}
-
-/// The tests of a policy that match the filters. Like the grader, builds no lab that the policy does not have.
-fn select_graded(workspace: &Workspace, filters: &[String], policy: &Policy) -> io::Result<Selection> {
-    let none = || io::Error::other("the policy has none of these tests");
-    let labs = workspace.having(&policy.labs);
-    let names: Vec<String> = labs.iter().map(ToString::to_string).collect();
-    if labs.is_empty() {
-        return Err(none());
-    }
-    let mut selection = workspace.select(if filters.is_empty() { &names } else { filters })?;
-    if filters.is_empty() {
-        let absent_labs =
-            policy.labs.iter().filter(|lab| !labs.contains(lab)).map(|lab| format!("lab {lab}"));
-        let is_absent = |name: &&str| {
-            Lab::of_test(name).is_none_or(|lab| labs.contains(&lab))
-                && !selection.tests.iter().any(|test| test.short_name() == *name)
-        };
-        let absent_tests = policy.named_tests().into_iter().filter(is_absent).map(str::to_owned);
-        let absent: Vec<String> = absent_labs.chain(absent_tests).collect();
-        if !absent.is_empty() {
-            eprintln!(
-                "warning: the points leave out what the policy has and this project has not: {}. `lab update` \
-                 may bring it",
-                absent.join(", ")
-            );
-        }
-    }
-    selection.tests.retain(|test| labs.contains(&test.lab) && policy.grades(&test.name));
-    if selection.tests.is_empty() { Err(none()) } else { Ok(selection) }
+    Ok(code)
 }
 
 /// The seeds of each test of the selection.
@@ -254,24 +164,4 @@ fn seeds(
         }
     };
     Ok(selection.tests.iter().map(seeds).collect())
-}
-
-/// Whether a run has continued after a broken rule. The test would then have another result without a policy.
-fn has_tolerated_violations(tally: &Tally) -> bool {
-    tally.breaches.list().iter().any(|violation| tally.first.is_none() || !violation.after.is_empty())
-}
-
-/// Stores the results for `cargo lab status`.
-fn save_results(
-    workspace: &Workspace,
-    sources: &Sources,
-    selection: &Selection,
-    tallies: &[Tally],
-) -> io::Result<()> {
-    let results = selection.tests.iter().zip(tallies).filter(|(_, tally)| !has_tolerated_violations(tally));
-    Progress::update(workspace.root(), |progress| {
-        for (test, tally) in results {
-            progress.note_tally(selection.name_of(test), sources.of(test.lab.package()), tally);
-        }
-    })
 }

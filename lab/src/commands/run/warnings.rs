@@ -13,7 +13,7 @@ const TESTS_MAX: usize = 6;
 
 /// The warnings of the runs that passed, those about the code first, the relaxed checks, and the limitations of the
 /// simulator, with those that are `known` from the self-tests. Empty if there are none.
-pub(super) fn report(selection: &Selection, tallies: &[Tally], known: BTreeSet<RelaxedCheck>) -> String {
+pub(super) fn report(selection: &Selection, tallies: &[Tally], known: &BTreeSet<RelaxedCheck>) -> String {
     let mut by_text: BTreeMap<_, Vec<(&Test, &CountedWarning, u32)>> = BTreeMap::new();
     for (test, tally) in selection.tests.iter().zip(tallies) {
         for warning in &tally.warnings.list {
@@ -34,7 +34,7 @@ pub(super) fn report(selection: &Selection, tallies: &[Tally], known: BTreeSet<R
             selection.name_of(test)
         );
     }
-    let relaxed = tallies.iter().flat_map(|tally| tally.warnings.relaxed()).chain(known);
+    let relaxed = tallies.iter().flat_map(|tally| tally.warnings.relaxed()).chain(known.iter().cloned());
     let (limitations, of_rules): (BTreeSet<_>, BTreeSet<_>) = relaxed.partition(RelaxedCheck::is_limitation);
     for check in of_rules.iter().map(RelaxedCheck::to_string).chain(self_test::notes(&limitations)) {
         report += &format!("\nnote: {}\n", folded(&check, 6));

@@ -1,4 +1,4 @@
-//! `cargo lab stress`: tries thousands of seeds on all processors until it is told to stop.
+//! `cargo lab stress`: the [`Session`] of `cargo lab run`, with a plan that tries thousands of seeds.
 //!
 //! The results are kept in a file ([`state`]), so that an interrupted command can continue. Seeds that were
 //! tried with the same build of a suite are not tried again. For each test and cause only the smallest
@@ -8,23 +8,18 @@ mod plan;
 mod state;
 mod time_left;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::process::ExitCode;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::commands::env_vars;
-use crate::commands::simplify;
-use crate::engine::protocol::Instructions;
-use crate::engine::self_test;
+use crate::commands::run::session::{ReportOptions, Session};
 use crate::engine::time::{Time, duration};
-use crate::engine::workspace::Workspace;
-use crate::engine::{Engine, Over};
-use crate::system::exit;
-use crate::system::signals::interrupts;
-use crate::terminal::progress_display::Board;
-use crate::terminal::text::folded;
-use crate::tracking::saved_results::{Progress, Sources};
+use crate::engine::workspace::{Selection, Workspace};
+use crate::engine::{Over, self_test};
+use crate::outcome::tally::Tally;
+use crate::terminal::text::{counted, folded};
 use plan::{Pace, StressPlan};
 use state::State;
 use time_left::roughly;
@@ -34,10 +29,9 @@ const SEEDS: u64 = 1000;
 
 /// Tries tests with thousands of seeds, on all cores
 ///
-/// Starts with seed 1, advances all tests evenly, and shows the time left. Groups the failures of a test by the broken
-/// rule or the location in the code, and by the diagnosis if there is one. One group may still contain several bugs.
-/// Also counts warnings. Ctrl-C ends the command with a summary, which says how many tests ran and the fewest seeds
-/// that one got. If you start it again, it continues from there, as long as your code has not changed.
+/// Like `cargo lab run`, but starts with seed 1, advances all tests evenly, and shows the time left. The report also
+/// says how often each kind of failure occurred, how many tests ran, and the fewest seeds that one got. Ctrl-C ends the
+/// command. If you start it again, it continues from there, as long as your code has not changed.
 ///
 /// Exit code: 0 if no run has failed, 1 if some have, in this session or before, 2 if nothing could be run, 3
 /// if some runs were inconclusive and no other failed, 130 after Ctrl-C.
@@ -75,11 +69,10 @@ pub struct Args {
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     env_vars::look(env_vars::Command::Stress)?;
     let workspace = Workspace::find()?;
-    let sources = Sources::read(workspace.root());
-    let selection = workspace.select(&args.filter)?;
-    let time = Time::choose(args.time);
-    let state = State::open(&selection, time, args.fresh)?;
-    let known: u64 = state.tests().map(|(_, found)| found.tried.count()).sum();
+    let session = Session::begin(&workspace, &args.filter, args.time, None)?;
+    let (selection, time) = (&session.selection, session.time);
+    let mut state = State::open(selection, time, args.fresh)?;
+    let known: u64 = selection.tests.iter().map(|test| state.of(&test.name).tried.count()).sum();
     if known > 0 {
         eprintln!("{known} runs of this build are known already; --fresh tries them again");
     }
@@ -93,52 +86,66 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         until_fail: args.until_fail,
         time_max: args.time_max,
     };
-    let engine = Engine {
-        selection: &selection,
-        time,
-        instructions: Instructions::default(),
-        interrupts: &interrupts()?,
-    };
-    let begun = Instant::now();
-    let until = pace.time_max.map(|time| begun + time);
-    let mut plan = StressPlan::new(&selection, state, pace, Board::new());
-    let over = engine.carry_out(until, &mut plan)?;
+    let mut plan = StressPlan::new(selection, &mut state, pace);
+    let over = session.engine().carry_out(pace.time_max.map(|time| Instant::now() + time), &mut plan)?;
     // With `--for`, the next session has the whole time again.
     let time_left = plan.time_left().filter(|_| args.time_max.is_none());
-    let (state, session) = plan.finish();
+    let speed = plan.speed();
+    let tallies = plan.into_tallies();
     state.write()?;
-    Progress::update(workspace.root(), |progress| {
-        for (test, failure) in &session.first_failures {
-            let test = &selection.tests[*test];
-            progress.note(selection.name_of(test), sources.of(test.lab.package()), 0, Some(failure.clone()));
+    // The passes include those of earlier sessions, and would count twice.
+    session.save_results(|progress, name, sources, test| {
+        if let Some(first) = &tallies[test].first {
+            progress.note(name, sources, 0, Some(first.failure.clone()));
         }
-    })?;
-    let took = begun.elapsed().as_secs_f64();
-    print!("{}{}", state.summary(), state.coverage());
-    if time == Time::Sim && !args.no_simplify && over != Over::Interrupted {
-        let new = session.new.iter().map(|(test, seed, cause)| (&selection.tests[*test], *seed, &**cause));
-        simplify::first_of_each_symptom(&selection, new, engine.interrupts)?;
+    });
+    for test in &selection.tests {
+        print!("{}", state.of(&test.name).failures(selection.name_of(test)));
     }
-    let failed = state.has_failure();
-    let processors = thread::available_parallelism().map_or(1, usize::from);
-    let (runs, cpu) = (session.runs, session.cpu.as_secs_f64());
-    println!(
-        "{runs} runs in {took:.1} s, {:.0} a second; {cpu:.1} s of CPU, {:.0} % of {processors} cores",
-        runs as f64 / took,
-        100.0 * cpu / (took * processors as f64)
-    );
-    println!("kept in {}", state.path().display());
-    if session.unknown > 0 {
-        println!("{} runs were inconclusive: {}", session.unknown, session.why_unknown);
+    let options =
+        ReportOptions { all_reports: false, searches: !args.no_simplify, limitations: BTreeSet::new() };
+    let code = session.report(&tallies, over, options)?;
+    println!("\n{}{speed}\nkept in {}", coverage(selection, &tallies), state.path().display());
+    if over == Over::Interrupted {
+        let left = time_left.map(|time| format!(", for {}", roughly(time))).unwrap_or_default();
+        println!("interrupted; the same command continues from here{left}");
     }
-    Ok(match over {
-        Over::Interrupted => {
-            let left = time_left.map(|time| format!(", for {}", roughly(time))).unwrap_or_default();
-            println!("interrupted; the same command continues from here{left}");
-            ExitCode::from(exit::INTERRUPTED)
+    Ok(code.into())
+}
+
+/// The number of all seeds, and the fewest that one test got. The total alone would hide a test that got few or none.
+fn coverage(selection: &Selection, tallies: &[Tally]) -> String {
+    let least_tried = selection.tests.iter().zip(tallies).min_by_key(|(_, tally)| tally.tried());
+    let Some((test, fewest)) = least_tried else { return String::new() };
+    format!(
+        "{} seeds were tried in all, {} of them failed\n{} of {} ran; the fewest seeds that one got: {} ({})\n",
+        tallies.iter().map(Tally::tried).sum::<u32>(),
+        tallies.iter().map(|tally| tally.failed).sum::<u32>(),
+        tallies.iter().filter(|tally| tally.tried() > 0).count(),
+        counted(tallies.len(), "test"),
+        fewest.tried(),
+        selection.name_of(test)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_test_with_the_fewest_seeds_is_named() {
+        let selection = Selection::invented(&["lab::a_2A", "lab::b_2A", "lab::c_2A"]);
+        let tally = |passed| {
+            let mut tally = Tally::new(&[]);
+            tally.passed = passed;
+            tally
+        };
+        for (seeds, line) in [
+            ([64, 0, 0], "\n1 of 3 tests ran; the fewest seeds that one got: 0 (b_2A)\n"),
+            ([64, 2, 1], "\n3 of 3 tests ran; the fewest seeds that one got: 1 (c_2A)\n"),
+        ] {
+            let text = coverage(&selection, &seeds.map(tally));
+            assert!(text.ends_with(line), "{text}");
         }
-        _ if failed => ExitCode::from(exit::FAILED),
-        _ if session.unknown > 0 => ExitCode::from(exit::UNKNOWN),
-        _ => ExitCode::SUCCESS,
-    })
+    }
 }

@@ -4,20 +4,22 @@
 //! run with another build. The file is written to a temporary name and then renamed, so that killing the
 //! command loses no more than a few seconds of work.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::course::labs::Lab;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, unique_name};
+use crate::engine::workspace::Selection;
+use crate::outcome::run::{FinishedRun, RunResult};
+use crate::outcome::tally::{FirstFailure, Tally};
+use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
 use crate::system::files::{fingerprint, read_results, write_whole};
-use crate::terminal::text::{counted, folded};
+use crate::terminal::text::folded;
 
 /// The number of failing seeds kept for each test and kind of failure. These are the smallest ones.
 const SEEDS_MAX: usize = 5;
@@ -29,13 +31,9 @@ const OTHERS: &str = "other causes";
 const FILES_MAX: usize = 8;
 
 /// The results of all tests.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct State {
     path: PathBuf,
-    /// The names of the selected tests, in the order in which they are tried.
-    names: Vec<String>,
-    /// The full names of all tests in their suites.
-    all: Vec<String>,
     found: BTreeMap<String, TestRecord>,
 }
 
@@ -43,20 +41,22 @@ pub(crate) struct State {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct TestRecord {
     pub(crate) tried: Seeds,
-    pub(crate) failed: u64,
+    failed: u32,
     causes: BTreeMap<String, FailureGroup>,
     #[serde(default, skip_serializing_if = "Warnings::is_empty")]
-    pub(crate) warnings: Warnings,
+    warnings: Warnings,
 }
 
-/// Failures with the same rule or location, and the same diagnosis.
+/// The failures of one [group](FinishedRun::group).
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct FailureGroup {
     count: u64,
     /// The smallest seeds, at most [`SEEDS_MAX`].
     seeds: Vec<u64>,
-    /// The failure message with the smallest seed.
+    /// These three are of the [`FailedSeed`] with the smallest seed.
     headline: String,
+    rule: Option<String>,
+    taught_rule: Option<String>,
 }
 
 /// A set of seeds, stored as ranges, because most seeds are consecutive. Each entry maps the first seed of a
@@ -92,19 +92,16 @@ impl State {
         let builds = fingerprint(binaries.iter().map(Vec::as_slice));
         let reports = selection.suites.first().map(|suite| suite.reports()).unwrap_or_default();
         let directory = reports.with_file_name("lab-stress");
-        let names = selection.tests.iter().map(|test| test.name.clone()).collect();
-        let state = State::read(directory.join(format!("{builds:016x}-{time}.json")), names, fresh)?;
+        let mut state = State::read(directory.join(format!("{builds:016x}-{time}.json")))?;
         prune(&directory, &state.path)?;
-        let all = selection.suites.iter().flat_map(|suite| Lab::all().flat_map(|lab| suite.of(lab)));
-        Ok(State { all: all.map(str::to_owned).collect(), ..state })
+        if fresh {
+            state.found.retain(|name, _| selection.tests.iter().all(|test| test.name != *name));
+        }
+        Ok(state)
     }
 
-    pub(super) fn read(path: PathBuf, names: Vec<String>, fresh: bool) -> io::Result<State> {
-        let mut found: BTreeMap<String, TestRecord> = read_results(&path)?;
-        if fresh {
-            found.retain(|name, _| !names.contains(name));
-        }
-        Ok(State { path, names, all: Vec::new(), found })
+    fn read(path: PathBuf) -> io::Result<State> {
+        Ok(State { found: read_results(&path)?, path })
     }
 
     pub(crate) fn write(&self) -> io::Result<()> {
@@ -115,95 +112,76 @@ impl State {
         &self.path
     }
 
-    /// The selected tests that have results.
-    pub(crate) fn tests(&self) -> impl Iterator<Item = (&str, &TestRecord)> {
-        self.names.iter().filter_map(|name| Some((name.as_str(), self.found.get(name)?)))
-    }
-
     pub(crate) fn of(&mut self, test: &str) -> &mut TestRecord {
         self.found.entry(test.to_owned()).or_default()
-    }
-
-    pub(crate) fn has_failure(&self) -> bool {
-        self.tests().any(|(_, found)| found.failed > 0)
-    }
-
-    /// A line with the number of the selected tests that have run, and the fewest seeds that one of them got. The total
-    /// of all seeds would hide a test that got few or none.
-    pub(crate) fn coverage(&self) -> String {
-        let seeds = |name: &String| self.found.get(name).map_or(0, |found| found.tried.count());
-        let Some(least_tried) = self.names.iter().min_by_key(|name| seeds(name)) else {
-            return String::new();
-        };
-        format!(
-            "{} of {} ran; the fewest seeds that one got: {} ({})\n",
-            self.names.iter().filter(|name| seeds(name) > 0).count(),
-            counted(self.names.len(), "test"),
-            seeds(least_tried),
-            unique_name(least_tried, self.all.iter().map(String::as_str))
-        )
-    }
-
-    /// The warnings and failures of the selected tests, with the total numbers of seeds and failures.
-    pub(crate) fn summary(&self) -> String {
-        let mut text = String::new();
-        for check in BTreeSet::from_iter(self.tests().flat_map(|(_, found)| found.warnings.relaxed())) {
-            text += &format!("\nnote: {}\n", folded(&check.to_string(), 6));
-        }
-        let (mut tried, mut failed) = (0, 0);
-        for (name, found) in self.tests() {
-            tried += found.tried.count();
-            failed += found.failed;
-            let name = unique_name(name, self.all.iter().map(String::as_str));
-            let passed = found.tried.count().saturating_sub(found.failed);
-            if let Some(remark) = found.warnings.remark(passed) {
-                text += &format!("\nwarning {name}: {remark}\n");
-                found.warnings.lines(passed).for_each(|line| text += &format!("  {}\n", folded(&line, 4)));
-            }
-            if found.failed == 0 {
-                continue;
-            }
-            text += &format!("\nFAILED  {name}: {} of {} seeds\n", found.failed, found.tried.count());
-            let mut causes: Vec<_> = found.causes.iter().collect();
-            causes.sort_by_key(|(name, cause)| (std::cmp::Reverse(cause.count), *name));
-            for (key, cause) in causes {
-                let symptom = if key == OTHERS { "other kinds of failure" } else { key };
-                let seeds: Vec<_> = cause.seeds.iter().map(u64::to_string).collect();
-                let more = if cause.count > cause.seeds.len() as u64 { ", .." } else { "" };
-                text += &format!(
-                    "  {:>6} x  {symptom}\n            seeds {}{more}\n",
-                    cause.count,
-                    seeds.join(", ")
-                );
-                if let Some(seed) = cause.seeds.first() {
-                    text += &format!(
-                        "            {}\n            cargo lab replay {name} {seed}\n",
-                        folded(&cause.headline, 12)
-                    );
-                }
-            }
-        }
-        text + &format!("\n{tried} seeds were tried in all, {failed} of them failed\n")
     }
 }
 
 impl TestRecord {
-    /// Adds a run that failed.
-    pub(crate) fn fail(&mut self, seed: u64, cause: String, headline: String) {
-        self.failed += 1;
-        let known = self.causes.contains_key(&cause) || self.causes.len() < CAUSES_MAX;
-        let cause = self.causes.entry(if known { cause } else { OTHERS.to_owned() }).or_default();
-        cause.count += 1;
-        if cause.seeds.first().is_none_or(|first| seed < *first) {
-            cause.headline = headline;
-        }
-        let place = cause.seeds.partition_point(|known| *known < seed);
-        cause.seeds.insert(place, seed);
-        cause.seeds.truncate(SEEDS_MAX);
+    /// The tally with which a session continues.
+    pub(crate) fn tally(&self) -> Tally {
+        let mut tally = Tally::new(&[]);
+        let tried = u32::try_from(self.tried.count()).unwrap_or(u32::MAX);
+        (tally.passed, tally.failed) = (tried.saturating_sub(self.failed), self.failed);
+        tally.warnings = self.warnings.clone();
+        let firsts =
+            self.causes.iter().filter_map(|(title, group)| Some((*group.seeds.first()?, title, group)));
+        tally.first = firsts.min_by_key(|(seed, ..)| *seed).map(|(seed, title, group)| {
+            let mut run = FinishedRun::unknown(&group.headline);
+            (run.violation.rule, run.taught_rule) = (group.rule.clone(), group.taught_rule.clone());
+            let mut first = FirstFailure::of(seed, run);
+            first.group.clone_from(title);
+            first
+        });
+        tally
     }
 
-    pub(crate) fn causes(&self) -> usize {
-        self.causes.len()
+    /// Adds a run to this record and to its `tally`. The next session tries an inconclusive seed again.
+    pub(crate) fn count(&mut self, seed: u64, run: FinishedRun, tally: &mut Tally) {
+        if run.result != RunResult::Unknown {
+            self.tried.add(seed);
+        }
+        if run.result == RunResult::Failed {
+            self.fail(run.group(), FailedSeed::of(seed, &run));
+        }
+        tally.count(seed, run);
+        self.warnings.clone_from(&tally.warnings);
+    }
+
+    fn fail(&mut self, title: String, FailedSeed { seed, rule, headline, taught_rule }: FailedSeed) {
+        self.failed += 1;
+        let has_room = self.causes.contains_key(&title) || self.causes.len() < CAUSES_MAX;
+        let group = self.causes.entry(if has_room { title } else { OTHERS.to_owned() }).or_default();
+        group.count += 1;
+        let position = group.seeds.partition_point(|known| *known < seed);
+        if position == 0 {
+            (group.headline, group.rule, group.taught_rule) = (headline, rule, taught_rule);
+        }
+        group.seeds.insert(position, seed);
+        group.seeds.truncate(SEEDS_MAX);
+    }
+
+    /// Each group of failures with its smallest seeds, the most frequent first. `name` is the test's name in commands.
+    pub(crate) fn failures(&self, name: &str) -> String {
+        if self.failed == 0 {
+            return String::new();
+        }
+        let mut text = format!("\nFAILED  {name}: {} of {} seeds\n", self.failed, self.tried.count());
+        let mut groups = Vec::from_iter(&self.causes);
+        groups.sort_by_key(|(_, group)| std::cmp::Reverse(group.count));
+        for (title, FailureGroup { count, seeds, headline, .. }) in groups {
+            let title = if title == OTHERS { "other kinds of failure" } else { title };
+            let listed = Vec::from_iter(seeds.iter().map(u64::to_string)).join(", ");
+            let more = if *count > seeds.len() as u64 { ", .." } else { "" };
+            text += &format!("  {count:>6} x  {title}\n            seeds {listed}{more}\n");
+            if let Some(seed) = seeds.first() {
+                text += &format!(
+                    "            {}\n            cargo lab replay {name} {seed}\n",
+                    folded(headline, 12)
+                );
+            }
+        }
+        text
     }
 }
 
@@ -238,51 +216,48 @@ mod tests {
         assert_eq!(there, [1, 2, 3, 4, 5, 9, 10]);
     }
 
+    fn failure(seed: u64, headline: &str) -> FailedSeed {
+        FailedSeed {
+            seed,
+            rule: Some("a-rule".into()),
+            headline: headline.into(),
+            taught_rule: Some("other".into()),
+        }
+    }
+
     #[test]
     fn results_are_stored_with_the_smallest_failing_seeds() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("lab-stress/x.json");
-        let names = || vec!["lab::a_2A".to_owned(), "lab::b_2A".to_owned()];
-        let mut state = State::read(path.clone(), names(), false).unwrap();
+        let mut state = State::read(path.clone()).unwrap();
+        let record = state.of("lab::a_2A");
+        (1..=12).for_each(|seed| record.tried.add(seed));
         for seed in (1..=9).rev() {
-            let found = state.of("lab::a_2A");
-            found.tried.add(seed);
-            found.fail(seed, "it is wrong".into(), format!("wrong with {seed}"));
+            record.fail("it is wrong".into(), failure(seed, &format!("wrong with {seed}")));
         }
-        state.of("lab::a_2A").fail(1, "it is late".into(), "late".into());
-        state.of("lab::b_2A").tried.add(7);
+        record.fail("it is late".into(), failure(10, "late"));
         state.write().unwrap();
 
-        let state = State::read(path.clone(), names(), false).unwrap();
-        let summary = state.summary();
-        let wrong = "\nFAILED  a_2A: 10 of 9 seeds\n       9 x  it is wrong\n            seeds 1, 2, 3, 4, 5, ..\n            \
+        let mut state = State::read(path).unwrap();
+        let (text, tally) = (state.of("lab::a_2A").failures("a_2A"), state.of("lab::a_2A").tally());
+        let wrong = "\nFAILED  a_2A: 10 of 12 seeds\n       9 x  it is wrong\n            \
+                     seeds 1, 2, 3, 4, 5, ..\n            \
                      wrong with 1\n            cargo lab replay a_2A 1\n       1 x  it is late\n";
-        assert!(summary.starts_with(wrong), "{summary}");
-        assert!(summary.ends_with("\n10 seeds were tried in all, 10 of them failed\n"), "{summary}");
-        assert_eq!(State::read(path, names(), true).unwrap().tests().count(), 0, "fresh");
-    }
-
-    #[test]
-    fn the_test_with_the_fewest_seeds_is_named() {
-        let place = tempfile::tempdir().unwrap();
-        let names = ["lab::a_2A", "lab::b_2A", "lab::c_2A"].map(String::from);
-        let mut state = State::read(place.path().join("x.json"), names.into(), false).unwrap();
-        (1..=64).for_each(|seed| state.of("lab::a_2A").tried.add(seed));
-        state.of("lab::b_2A");
-        assert_eq!(state.coverage(), "1 of 3 tests ran; the fewest seeds that one got: 0 (b_2A)\n");
-        for (test, seed) in [("lab::b_2A", 1), ("lab::b_2A", 2), ("lab::c_2A", 1)] {
-            state.of(test).tried.add(seed);
-        }
-        assert_eq!(state.coverage(), "3 of 3 tests ran; the fewest seeds that one got: 1 (c_2A)\n");
+        assert!(text.starts_with(wrong), "{text}");
+        let first = tally.first.unwrap();
+        assert_eq!(
+            (tally.passed, first.failure, &*first.group),
+            (2, failure(1, "wrong with 1"), "it is wrong")
+        );
     }
 
     #[test]
     fn the_number_of_causes_is_limited() {
         let mut found = TestRecord::default();
         for seed in 0..1000 {
-            found.fail(seed, format!("cause {seed}"), String::new());
+            found.fail(format!("cause {seed}"), failure(seed, ""));
         }
-        assert_eq!((found.failed, found.causes()), (1000, CAUSES_MAX + 1));
+        assert_eq!((found.failed, found.causes.len()), (1000, CAUSES_MAX + 1));
         assert_eq!(found.causes[OTHERS].count, 950);
     }
 
@@ -304,7 +279,7 @@ mod tests {
         let causes = r#"{"rule x": {"count": 1, "seeds": [3], "headline": "wrong"}}"#;
         fs::write(&path, format!(r#"{{"a_2A": {{"tried": {{"1": 20}}, "failed": 1, "causes": {causes}}}}}"#))
             .unwrap();
-        let summary = State::read(path, vec!["a_2A".into()], false).unwrap().summary();
+        let summary = State::read(path).unwrap().of("a_2A").failures("a_2A");
         assert!(summary.starts_with("\nFAILED  a_2A: 1 of 20 seeds\n       1 x  rule x\n"), "{summary}");
     }
 }
