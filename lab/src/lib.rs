@@ -40,9 +40,7 @@ pub mod commands;
 pub mod course;
 pub mod engine;
 pub mod grading;
-mod mapreduce;
 pub mod outcome;
-mod serve;
 pub mod sources;
 pub mod stand_in;
 pub mod starter;
@@ -59,7 +57,7 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _};
 
-use commands::{completions, new, replay, run, stress, update, watch};
+use commands::{completions, new, real, replay, run, stress, update, watch};
 use engine::workspace::tree_around;
 
 /// Learn distributed consensus by building it
@@ -99,8 +97,8 @@ pub enum Command {
     Simplify(commands::simplify::Args),
     Play(commands::play::Args),
     Status(commands::status::Args),
-    Serve(serve::Args),
-    Mapreduce(mapreduce::Args),
+    Serve(real::ServeArgs),
+    Mapreduce(real::MapreduceArgs),
     Doctor(commands::doctor::Args),
     Update(update::Args),
     Completions(completions::Args),
@@ -122,8 +120,8 @@ impl Command {
             Command::Simplify(args) => commands::simplify::run(args),
             Command::Play(args) => commands::play::run(args),
             Command::Status(args) => commands::status::run(args),
-            Command::Serve(args) => serve::run(args),
-            Command::Mapreduce(args) => mapreduce::run(args),
+            Command::Serve(args) => real::serve(args),
+            Command::Mapreduce(args) => real::mapreduce(args),
             Command::Doctor(_) => commands::doctor::run(&[]),
             Command::Update(args) => update::run(args),
             Command::Completions(args) => completions::run(args, whole),

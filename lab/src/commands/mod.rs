@@ -1,4 +1,4 @@
-//! The commands, each in a module of its name, and the steps before any of them runs: [`assignments`] sets variables,
+//! The commands, most in a module of their name, and the steps before any of them runs: [`assignments`] sets variables,
 //! [`staff`] and [`container`] pass a command to another program, and `env_vars` checks the environment.
 
 pub mod assignments;
@@ -10,6 +10,7 @@ mod env_vars;
 pub(crate) mod help;
 pub(crate) mod new;
 pub(crate) mod play;
+pub(crate) mod real;
 pub(crate) mod replay;
 pub(crate) mod run;
 pub(crate) mod simplify;

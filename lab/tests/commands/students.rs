@@ -266,6 +266,17 @@ fn help_fits_a_screen() {
 }
 
 #[test]
+fn the_help_of_the_real_programs_needs_no_build() {
+    let place = tree(GOOD);
+    for (line, program) in [("serve --port 1 --help", "labserve"), ("mapreduce -h", "labjob")] {
+        let help = fs::read_to_string(format!("../real/{program}/help.txt")).unwrap();
+        put(place.path(), &format!("real/{program}/Cargo.toml"), "this does not build");
+        put(place.path(), &format!("real/{program}/help.txt"), &help);
+        assert_eq!(output(place.path(), line, 0), help);
+    }
+}
+
+#[test]
 fn shells_learn_the_command_line() {
     for shell in ["bash", "zsh", "fish"] {
         let (said, code) = lab(Path::new("/"), &["completions", shell]);

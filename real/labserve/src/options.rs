@@ -11,29 +11,14 @@ pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The default of `--timeout` for `--replace`. The peers need up to 2 s to notice that the old server is gone.
 pub(crate) const REPLACE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Runs your key/value store on real sockets and disks, for clients of Redis
-///
-/// Starts three servers on this machine, each a process with its own directory. With --peers, starts one
-/// server of several, each on its own machine. Clients need no password: allow access to --redis only to
-/// those who may read and write everything.
+/// `help.txt` describes the options. `cargo lab` prints that file without building this program.
 #[derive(Debug, clap::Parser)]
-#[command(
-    name = "cargo lab serve",
-    bin_name = "cargo lab serve",
-    after_help = "Examples:
-  cargo lab serve
-  redis-cli -p 6379 set x 1
-  cargo lab serve --peers host0:7000,host1:7000,host2:7000 --me 1 --listen 0.0.0.0:7000 --secret-file ~/secret"
-)]
+#[command(name = "cargo lab serve", bin_name = "cargo lab serve", override_help = include_str!("../help.txt"))]
 pub(crate) struct Args {
-    /// Where the servers keep their data [default: lab-data in your tree]
     #[arg(long, value_name = "DIR")]
     pub(crate) directory: Option<PathBuf>,
-    /// First port for clients on this machine; the other two servers use the next two ports [default: 6379,
-    /// or free ones]
     #[arg(long, conflicts_with = "peers", value_parser = clap::value_parser!(u16).range(1..=65533))]
     pub(crate) port: Option<u16>,
-    /// Addresses of all servers for each other, in the same order on every machine
     #[arg(
         long,
         value_name = "HOST:PORT,...",
@@ -42,35 +27,22 @@ pub(crate) struct Args {
         requires = "secret_file"
     )]
     pub(crate) peers: Vec<String>,
-    /// Position of this server in --peers, from 0
     #[arg(long, value_name = "N", requires = "peers")]
     pub(crate) me: Option<usize>,
-    /// File with the secret of all peers, 32 characters or more, such as from `openssl rand -hex 32`
     #[arg(long, value_name = "FILE", requires = "peers")]
     pub(crate) secret_file: Option<PathBuf>,
-    /// Address on which this server accepts its peers [default: its port in --peers, on 127.0.0.1]
     #[arg(long, value_name = "ADDRESS:PORT", requires = "peers")]
     pub(crate) listen: Option<String>,
-    /// Address on which this server accepts clients
     #[arg(long, value_name = "ADDRESS:PORT", default_value = "127.0.0.1:6379", requires = "peers")]
     pub(crate) redis: String,
-    /// Length of the log at which the service makes a snapshot, at most 16 MiB
     #[arg(long, value_name = "BYTES", default_value_t = 8 << 20)]
     pub(crate) max_log: usize,
-    /// How long a command waits for the store before it gets an error [default: 1.5, more on a slow disk], and
-    /// --replace for a majority [default: 3]
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub(crate) timeout: Option<Duration>,
-    /// Takes over a journal that was copied from another server of this cluster, or written with an earlier
-    /// secret. Read "Replace a journal" in real/labserve/README.md first
     #[arg(long)]
     pub(crate) adopt: bool,
-    /// Joins the other servers as a new member, in place of this server, whose journal is lost or damaged. Needs
-    /// lab 2E: see "Replace a server" in real/labserve/README.md
     #[arg(long, requires = "peers", conflicts_with = "torture")]
     pub(crate) replace: bool,
-    /// Kills, pauses, cuts off and replaces three new servers and slows their disks for this time while clients
-    /// use them, and checks the clients' history
     #[arg(long, value_name = "SECONDS", conflicts_with_all = ["peers", "timeout", "adopt"])]
     pub(crate) torture: Option<u64>,
     /// Set by a process that starts this one and controls it through standard input
@@ -107,6 +79,20 @@ impl Args {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_help_has_each_option_with_its_default() {
+        let help = include_str!("../help.txt");
+        let command = <Args as clap::CommandFactory>::command();
+        for option in command.get_arguments().filter(|option| !option.is_hide_set()) {
+            let Some(name) = option.get_long() else { continue };
+            let entry = help.split("\n  --").find(|entry| entry.split_whitespace().next() == Some(name));
+            let entry = entry.expect(name);
+            for default in option.get_default_values() {
+                assert!(entry.contains(&format!("[default: {}]", default.to_string_lossy())), "{entry}");
+            }
+        }
+    }
 
     #[test]
     fn a_timeout_is_at_least_a_second_and_may_have_a_fraction() {

@@ -1,5 +1,5 @@
-//! `cargo lab serve`: runs the student's store on real sockets and disks. The tree's program `labserve` does
-//! the work and defines the options. Cargo builds it at the first use.
+//! `cargo lab serve` and `cargo lab mapreduce`: run the student's code as real processes. The tree's programs in `real`
+//! do the work and define the options. Cargo builds them at the first use.
 
 use std::ffi::OsString;
 use std::io;
@@ -9,6 +9,7 @@ use std::process::{Command, ExitCode};
 use crate::engine::builder::cargo;
 use crate::engine::workspace::Workspace;
 use crate::system::become_program;
+use crate::system::files::{naming, read_text};
 
 /// The options of `labserve` whose value is a path.
 const PATH_OPTIONS: [&str; 2] = ["--directory", "--secret-file"];
@@ -16,29 +17,59 @@ const PATH_OPTIONS: [&str; 2] = ["--directory", "--secret-file"];
 /// Runs your store on real sockets and disks, for Redis clients
 #[derive(Debug, clap::Args)]
 #[command(disable_help_flag = true)]
-pub struct Args {
+pub struct ServeArgs {
     /// Options; `cargo lab serve --help` lists them
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "OPTION")]
     options: Vec<OsString>,
 }
 
+/// Runs your MapReduce on real files, as processes of this machine
+#[derive(Debug, clap::Args)]
+#[command(disable_help_flag = true)]
+pub struct MapreduceArgs {
+    /// Files and options; `cargo lab mapreduce --help` lists them
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "FILE")]
+    arguments: Vec<OsString>,
+}
+
 /// Runs `cargo lab serve`.
-pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+pub(crate) fn serve(args: &ServeArgs) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
-    if !workspace.root().join("real/labserve").is_dir() {
+    let directory = workspace.root().join("real/labserve");
+    if !directory.is_dir() {
         return Err(io::Error::other(
             "this project has no `labserve`, which runs the key/value service of course 2023: \
              `cargo lab update --course 2023` brings both",
         ));
     }
-    let mut program = Command::new(cargo());
-    program.args(["run", "--package", "labserve"]);
-    // The tests of lab 3 share the other build, so help need not wait minutes for this one.
-    if !args.options.iter().any(|option| option == "--help" || option == "-h") {
-        program.arg("--release");
+    let options = with_paths_from(&std::env::current_dir()?, &args.options);
+    run(Command::new(cargo()).args(["run", "--release"]).current_dir(workspace.root()), &directory, &options)
+}
+
+/// Runs `cargo lab mapreduce`.
+pub(crate) fn mapreduce(args: &MapreduceArgs) -> io::Result<ExitCode> {
+    let directory = Workspace::find()?.root().join("real/labjob");
+    if !directory.join("Cargo.toml").is_file() {
+        return Err(io::Error::other(
+            "this project has no `labjob`, which runs MapReduce: if your course has that lab, \
+             `cargo lab update` brings it",
+        ));
     }
-    program.arg("--").args(with_paths_from(&std::env::current_dir()?, &args.options));
-    become_program(program.current_dir(workspace.root()))
+    // The profile of the tests is optimised too, and has the same checks for overflows.
+    run(Command::new(cargo()).arg("run"), &directory, &args.arguments)
+}
+
+/// Runs the program in `directory`. Its help is a file there, so that the user need not wait for a build to read it.
+fn run(cargo_run: &mut Command, directory: &Path, arguments: &[OsString]) -> io::Result<ExitCode> {
+    let mut options = arguments.iter().take_while(|argument| *argument != "--");
+    if options.any(|option| option == "--help" || option == "-h") {
+        let help = directory.join("help.txt");
+        print!("{}", read_text(&help).map_err(naming(&help))?);
+        return Ok(ExitCode::SUCCESS);
+    }
+    become_program(
+        cargo_run.arg("--manifest-path").arg(directory.join("Cargo.toml")).arg("--").args(arguments),
+    )
 }
 
 /// Makes the user's paths absolute. The program runs in the tree's root, so that its default directory is the
