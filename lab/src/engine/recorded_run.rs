@@ -228,13 +228,7 @@ pub(crate) fn file_stem(test: &str, seed: &Seed) -> String {
 
 /// The text without escape sequences.
 pub(crate) fn without_colours(text: &str) -> String {
-    let mut parts = text.split("\x1b[");
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    // An escape sequence ends with its first letter.
-    parts.for_each(|part| {
-        plain += part.trim_start_matches(|c: char| !c.is_ascii_alphabetic()).get(1..).unwrap_or("")
-    });
-    plain
+    anstream::adapter::strip_str(text).to_string()
 }
 
 #[cfg(test)]

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use suite_protocol::rules;
+use walkdir::WalkDir;
 
 use crate::course::labs::{Lab, Package};
 use crate::course::test_names::is_own;
@@ -69,17 +70,9 @@ pub(crate) fn is_source(file: &Path) -> bool {
 /// Collects the names and contents of the source files below a directory, without the files that editors
 /// leave there. Skips files that vanish in the meantime.
 pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
-    let mut entries: Vec<PathBuf> =
-        fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    entries.sort();
-    for path in entries {
-        if path.is_dir() {
-            collect(&path, files);
-        } else if is_source(&path) {
-            if let Ok(contents) = fs::read(&path) {
-                files.push((path.display().to_string(), contents));
-            }
-        }
+    let entries = WalkDir::new(directory).follow_links(true).sort_by_file_name().into_iter().flatten();
+    for entry in entries.filter(|entry| is_source(entry.path())) {
+        files.extend(fs::read(entry.path()).map(|contents| (entry.path().display().to_string(), contents)));
     }
 }
 

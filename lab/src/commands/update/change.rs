@@ -10,6 +10,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use walkdir::WalkDir;
+
 use crate::system::files::{naming, write_source};
 
 /// The directory for replaced and removed files.
@@ -64,17 +66,15 @@ pub(super) fn undoing(tree: &Path) -> io::Result<Changes> {
     }
     let own = tree.join(KEPT).join(last.to_string());
     let mut changes = Changes::new();
-    let mut waiting = vec![String::new()];
-    while let Some(at) = waiting.pop() {
-        for entry in fs::read_dir(own.join(BEFORE).join(&at)).map_err(naming(&own))? {
-            let entry = entry?;
-            let name = format!("{at}{}", entry.file_name().to_string_lossy());
-            if entry.file_type()?.is_dir() {
-                waiting.push(name + "/");
-            } else {
-                let file = read(&entry.path())?;
-                changes.insert(name, file);
-            }
+    let before = own.join(BEFORE);
+    for entry in WalkDir::new(&before) {
+        let entry = entry?;
+        if !entry.file_type().is_dir() {
+            let parts = entry.path().iter().skip(before.iter().count());
+            changes.insert(
+                Vec::from_iter(parts.map(|part| part.to_string_lossy())).join("/"),
+                read(entry.path())?,
+            );
         }
     }
     let absent = fs::read_to_string(own.join(ABSENT)).map_err(naming(&own))?;

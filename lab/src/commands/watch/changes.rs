@@ -14,6 +14,7 @@ use std::thread;
 use std::time::{Duration, SystemTime};
 
 use crossbeam_channel::{Receiver, Sender, bounded};
+use walkdir::WalkDir;
 
 use crate::course::labs::Package;
 use crate::system::signals::is_closed;
@@ -126,26 +127,18 @@ impl Scan {
         scan
     }
 
-    /// Scans again. Returns whether a file differs from the last scan.
+    /// Scans again. Returns whether a file differs from the last scan. Skips paths that do not exist, and the files
+    /// that editors leave beside the sources.
     fn has_changed(&mut self) -> bool {
         let mut found = Vec::with_capacity(self.last.len());
-        for path in &self.paths {
-            self.collect(path.clone(), &mut found);
+        let entries = self.paths.iter().flat_map(|path| WalkDir::new(path).follow_links(true)).flatten();
+        for entry in entries.filter(|entry| entry.depth() == 0 || is_source(entry.path())) {
+            if let Some(metadata) = fs::metadata(entry.path()).ok().filter(|metadata| !metadata.is_dir()) {
+                let version = (self.version_of)(entry.path(), &metadata);
+                found.push((entry.into_path(), version));
+            }
         }
         std::mem::replace(&mut self.last, found) != self.last
-    }
-
-    /// Skips paths that do not exist, and the files that editors leave beside the sources.
-    fn collect(&self, path: PathBuf, found: &mut Vec<(PathBuf, Version)>) {
-        let Ok(metadata) = fs::metadata(&path) else { return };
-        if metadata.is_dir() {
-            for entry in fs::read_dir(&path).into_iter().flatten().flatten() {
-                self.collect(entry.path(), found);
-            }
-        } else if is_source(&path) || self.paths.contains(&path) {
-            let version = (self.version_of)(&path, &metadata);
-            found.push((path, version));
-        }
     }
 }
 
