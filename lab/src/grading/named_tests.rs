@@ -59,7 +59,7 @@ fn crates_in(tree: &Path) -> impl Iterator<Item = Sources> {
     Package::all().map(|package| Sources::read(&tree.join(package.directory())))
 }
 
-/// Whether the crates seem to have this test. A course's own macro may define it: `story!(long_2B, 100)`.
+/// Whether the crates seem to have this test. A course's own macro may define it: `long_test!(long_2B, 100)`.
 fn may_define(crates: &[Sources], name: &str) -> bool {
     let forms = ["(", "[", "{", ",", " ", "\t"].map(|before| format!("{before}{name}"));
     let has =
@@ -84,8 +84,8 @@ mod tests {
     fn a_macros_test_may_be_hidden() {
         let place = tempfile::tempdir().unwrap();
         let put = |name: &str, text: &str| write_whole(&place.path().join(name), text).unwrap();
-        put("raft/tests/suite.rs", "story!(a_2B);");
-        put("hidden/raft/tests/suite.rs", "story!(a_2B);\nstory!(b_2B);\nscenarios! {c_2B}");
+        put("raft/tests/suite.rs", "long_test!(a_2B);");
+        put("hidden/raft/tests/suite.rs", "long_test!(a_2B);\nlong_test!(b_2B);\nscenarios! {c_2B}");
         put("policy.toml", "only = ['a_2B', 'b_2B', 'c_2B']\nhidden = 'hidden'\nseeds.derived = 0");
         let policy = Policy::read(&place.path().join("policy.toml")).unwrap();
         assert_eq!(policy.named_hidden_tests(Some(place.path())), ["b_2B", "c_2B"].into());
@@ -95,7 +95,7 @@ mod tests {
     fn a_named_test_must_be_in_the_tree_or_hidden() {
         let place = tempfile::tempdir().unwrap();
         let put = |name: &str, text: &str| write_whole(&place.path().join(name), text).unwrap();
-        put("raft/tests/suite.rs", "fn basic_agree_2B() {}\n// fn old_2B() {}\nstory!(long_2B, 100);\n");
+        put("raft/tests/suite.rs", "fn basic_agree_2B() {}\n// fn old_2B() {}\nlong_test!(long_2B, 100);\n");
         put("hidden/raft/tests/suite.rs", "fn secret_2B() {}\nfn word_count_MR1() {}\n");
         let check = |name: &str| {
             put(

@@ -25,11 +25,11 @@ pub const LACKS_2E: &str = r#"pub fn behave(test: &str, _: u64) -> (u64, &'stati
 
 /// Code that breaks `terms-never-go-back` in every run. It also breaks `commit-rule` in `b_2B`, and loses a command in
 /// `c_3A` with seeds above 4.
-pub const SLIPS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, &'static str) {
+pub const BREAKS_RULES: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, &'static str) {
     match test.rsplit("::").next() {
-        Some("b_2B") => (0, "slips terms-never-go-back,commit-rule"),
-        Some("c_3A") if seed > 4 => (1, "slips terms-never-go-back\na command is lost\nrule leader-completeness"),
-        _ => (0, "slips terms-never-go-back"),
+        Some("b_2B") => (0, "tolerates terms-never-go-back,commit-rule"),
+        Some("c_3A") if seed > 4 => (1, "tolerates terms-never-go-back\na command is lost\nrule leader-completeness"),
+        _ => (0, "tolerates terms-never-go-back"),
     }
 }
 "#;

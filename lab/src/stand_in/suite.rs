@@ -1,8 +1,8 @@
 //! A fake suite of a lab. It sends the same messages as the labs' suites, but does not use their runtime. The code
 //! under test, a function `behave`, decides the result of each seed. The tests replace `PACKAGE` and `TESTS`. A text of
 //! the form `warns KIND TEXT` becomes a warning, `limitation TEXT` a limitation of the simulator, and `measures NAME` a
-//! measurement of as many milliseconds as the seed. A first line `slips RULE,RULE` reports these rules as broken before
-//! the result. `finds BYTE BYTE ..` sends an encoded counterexample.
+//! measurement of as many milliseconds as the seed. A first line `tolerates RULE,RULE` reports these rules as broken
+//! before the result. `finds BYTE BYTE ..` sends an encoded counterexample.
 //! If a scenario is ordered, `behave` gets its text after the name of the test.
 
 use std::io::{Read, Write};
@@ -23,13 +23,14 @@ fn main() {
         channel.write_all(&[&nonce[..], &VERSION.to_le_bytes(), &kind.to_le_bytes(), &parts.concat()].concat()).unwrap();
     };
     for seed in seeds {
-        let (mut became, text, slips) = with_slips(behave(&format!("{test}{scenario}"), seed), scores_by_rule);
-        if became == WAITS {
+        let (mut result, text, tolerated) = with_tolerated(behave(&format!("{test}{scenario}"), seed), scores_by_rule);
+        if result == WAITS {
             send(1, &[]);
-            became = 0;
+            result = 0;
         }
         let is_recorded = wants_report && !attaches_log;
-        let output = if is_recorded && slips.is_empty() { record_run(test, seed, became, &text) } else { String::new() };
+        let output =
+            if is_recorded && tolerated.is_empty() { record_run(test, seed, result, &text) } else { String::new() };
         let is_note = ["warns ", "limitation ", "measures "].iter().any(|word| text.starts_with(word));
         let (shown, counterexample) = match text.strip_prefix("finds ") {
             Some(bytes) => ("", bytes.split(' ').map(|byte| byte.parse().unwrap()).collect()),
@@ -37,10 +38,10 @@ fn main() {
         };
         // The duration, the trace and the switches.
         let figures = [long(0), short(7), long(0), long(0)].concat();
-        let failure = if became == 1 { failure(shown, attaches_log) } else { vec![0; 2] };
+        let failure = if result == 1 { failure(shown, attaches_log) } else { vec![0; 2] };
         // The parts that only a suite's own process gets are empty.
-        let data = [notes(seed, &text, &slips), failure, counterexample, vec![0; 29]].concat();
-        send(0, &[long(seed), short(became as u32), figures, string(shown), string(&output), data]);
+        let data = [notes(seed, &text, &tolerated), failure, counterexample, vec![0; 29]].concat();
+        send(0, &[long(seed), short(result as u32), figures, string(shown), string(&output), data]);
     }
     // No run has run away, and no loop is known.
     send(2, &[long(count), option(None), long(0)]);
@@ -59,19 +60,19 @@ fn behave(test: &str, seed: u64) -> (u64, String) {
     if test == SELF_TEST {
         return (0, OF_SELF_TEST.to_owned());
     }
-    let (became, text) = PACKAGE::behave(test, seed);
-    (became, String::from(text))
+    let (result, text) = PACKAGE::behave(test, seed);
+    (result, String::from(text))
 }
 
-/// Splits a `slips` line off a result. Unless the run is scored by rule, the first enabled rule in it fails the run.
-fn with_slips((became, text): (u64, String), scores_by_rule: bool) -> (u64, String, Vec<String>) {
-    let Some(text) = text.strip_prefix("slips ") else { return (became, text, Vec::new()) };
+/// Splits a `tolerates` line off a result. Unless the run is scored by rule, its first enabled rule fails the run.
+fn with_tolerated((result, text): (u64, String), scores_by_rule: bool) -> (u64, String, Vec<String>) {
+    let Some(text) = text.strip_prefix("tolerates ") else { return (result, text, Vec::new()) };
     let (rules, text) = text.split_once('\n').unwrap_or((text, ""));
     let off = std::env::var("LAB_WITHOUT").unwrap_or_default();
     let rules = Vec::from_iter(rules.split(',').filter(|rule| !off.contains(rule)).map(String::from));
     match rules.first().filter(|_| !scores_by_rule) {
         Some(rule) => (1, format!("it breaks {rule}\nrule {rule}"), Vec::new()),
-        None => (became, text.to_owned(), rules),
+        None => (result, text.to_owned(), rules),
     }
 }
 
@@ -130,14 +131,14 @@ fn list<const FIELDS: usize>(records: impl IntoIterator<Item = [Vec<u8>; FIELDS]
 }
 
 /// Writes the files of a recorded run. Returns the output, which ends with the report.
-fn record_run(test: &str, seed: u64, became: u64, text: &str) -> String {
+fn record_run(test: &str, seed: u64, result: u64, text: &str) -> String {
     let reports = std::path::PathBuf::from(std::env::var("LAB_TIMELINE").unwrap());
     std::fs::create_dir_all(&reports).unwrap();
     let stem = format!("{}-seed-{seed}", test.replace("::", "."));
     std::fs::write(reports.join(format!("{stem}.ndjson")), LOG).unwrap();
     std::fs::write(reports.join(format!("{stem}.timeline.html")), "<html>").unwrap();
     let logged = format!("logged at {:?}\n", std::env::var("LAB_LOG"));
-    if became == 0 {
+    if result == 0 {
         return format!("{logged}{test}: ok; 1 peer; seed={seed}");
     }
     format!("{logged}{test}: FAILED with seed {seed}\n{text}\nto see it again:\n  x\n")
@@ -148,14 +149,14 @@ const LOG: &str = r#"{"build":"ab12"}
 "#;
 
 /// Encodes the notes of a run: warnings, relaxed checks, diagnosis, measurements, tolerated violations and taught rule.
-fn notes(seed: u64, text: &str, slips: &[String]) -> Vec<u8> {
+fn notes(seed: u64, text: &str, tolerated: &[String]) -> Vec<u8> {
     let warning = text.strip_prefix("warns ").and_then(|rest| rest.split_once(' '));
     [
         list(warning.map(|(kind, text)| [short(kind.parse().unwrap()), string(text)])),
         list(text.strip_prefix("limitation ").map(|why| [string("simulator"), string(why)])),
         option(None),
         list(text.strip_prefix("measures ").map(|name| [string(name), string("ms"), long(seed.wrapping_mul(1000))])),
-        list(slips.iter().map(|rule| [string(rule), string(&format!("it breaks {rule}"))])),
+        list(tolerated.iter().map(|rule| [string(rule), string(&format!("it breaks {rule}"))])),
         option(None),
     ]
     .concat()

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::{assert_says, lab, output, tree};
-use lab::stand_in::{GOOD, SLIPS, put};
+use lab::stand_in::{BREAKS_RULES, GOOD, put};
 
 const POLICY: &str = "labs = [\"2A\"]\n[seeds]\npublished = { first = 1, count = 4 }\nderived = 0\n";
 
@@ -52,7 +52,7 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_policy_that_scores_by_rule_gives_the_graders_points() {
-    let place = tree(SLIPS);
+    let place = tree(BREAKS_RULES);
     let root = place.path();
     let policy = POLICY.replace("[\"2A\"]", "[\"2A\", \"2B\"]\nscoring = \"by-rule\"");
     put(root, "student.toml", &policy);
@@ -190,7 +190,7 @@ fn a_policy_has_points_for_each_lab_and_no_unknown_test() {
 
 #[test]
 fn variables_before_the_command_need_no_shell() {
-    let place = tree(SLIPS);
+    let place = tree(BREAKS_RULES);
     let root = place.path();
     assert_says(&output(root, "replay b_2B 1", 1), &["it breaks terms-never-go-back"]);
     let line = "LAB_MEMORY=512 LAB_WITHOUT=heartbeats,terms-never-go-back replay b_2B 1";

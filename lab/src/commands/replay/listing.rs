@@ -1,4 +1,4 @@
-//! The story of a failure, and its locations as source code.
+//! The diagnosis of a failure, and its locations as source code.
 
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;

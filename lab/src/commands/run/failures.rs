@@ -216,20 +216,7 @@ mod tests {
         let first = FirstFailure::of(2, FinishedRun::unknown("it fails"));
         let failed = FailedTest { test: &test, name: "a_2B", first: &first, guide: None, may_lead: true };
         let after = |verdict| {
-            let (shown, report, log, page, build, stuck, located, output_lines, counterexample) =
-                Default::default();
-            let recorded = Recorded {
-                verdict,
-                shown,
-                report,
-                log,
-                page,
-                build,
-                stuck,
-                located,
-                output_lines,
-                counterexample,
-            };
+            let recorded = Recorded { verdict, ..Recorded::invented(Default::default()) };
             describe(&failed, text_of(&failed, Some(&recorded)).0, Some(&recorded))
         };
         assert!(after(TestVerdict::Passed).contains("it fails\n\nThe second run did not fail"));
@@ -250,19 +237,8 @@ mod tests {
         };
         let [report, log, page] = ["a.txt", "a.ndjson", "a.html"].map(|path| Some(path.into()));
         let (verdict, shown) = (TestVerdict::Failed(first.failure.clone()), "docs/lab-2b.md a.html".into());
-        let (build, stuck, located, output_lines, counterexample) = Default::default();
-        let recorded = Recorded {
-            verdict,
-            shown,
-            report,
-            log,
-            page,
-            build,
-            stuck,
-            located,
-            output_lines,
-            counterexample,
-        };
+        let recorded =
+            Recorded { verdict, shown, report, log, page, ..Recorded::invented(Default::default()) };
         let added = |text| {
             let all = describe(&failed, text, Some(&recorded));
             Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")

@@ -454,20 +454,7 @@ mod tests {
         let log = "{\"kind\":\"diagnosis\",\"advice\":{\"kind\":\"absent\",\"text\":\"write it\"}}\n\
                    {\"kind\":\"failure\"}";
         let located = LogLine::failure(log).unwrap().located;
-        let (shown, output_lines, report, log, page, build, stuck, counterexample) = Default::default();
-        let verdict = TestVerdict::Passed;
-        let recorded = Recorded {
-            verdict,
-            shown,
-            output_lines,
-            report,
-            log,
-            page,
-            build,
-            stuck,
-            located,
-            counterexample,
-        };
+        let recorded = Recorded::invented(located);
         let first = FirstFailure::of(7, FinishedRun::unknown("it hangs"));
         app.reports.insert(test.clone(), FailedTest { test, first, recorded: Some(recorded) });
         let screen = Vec::from_iter(lines(&app, 80, 16).into_iter().map(|line| line.text)).join("\n");

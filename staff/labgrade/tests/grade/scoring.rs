@@ -5,7 +5,7 @@ use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lab::grading::policy::Policy;
-use lab::stand_in::{GOOD, SLIPS};
+use lab::stand_in::{BREAKS_RULES, GOOD};
 use serde_json::Value;
 
 use crate::course::{assert_says, file, put, run, shared_course};
@@ -26,13 +26,13 @@ fn grade(place: &Path, code: &str, scoring: &str, more: &str) -> String {
 #[test]
 fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
     let place = &*shared_course();
-    assert_says(&grade(place, SLIPS, "by-test", ""), &[" 0 of 5 points"]);
+    assert_says(&grade(place, BREAKS_RULES, "by-test", ""), &[" 0 of 5 points"]);
     assert!(place.join("to/amy/cause-1.timeline.html").is_file());
     // `b_2B` breaks two rules, and the lost command in `c_3A` stays a failure.
-    assert_says(&grade(place, SLIPS, "by-rule", ""), &[" 3.4 of 5 points"]);
-    assert_says(&grade(place, SLIPS, "by-rule", "rules = ['commit-rule']\n"), &[" 1.8 of 5 points"]);
+    assert_says(&grade(place, BREAKS_RULES, "by-rule", ""), &[" 3.4 of 5 points"]);
+    assert_says(&grade(place, BREAKS_RULES, "by-rule", "rules = ['commit-rule']\n"), &[" 1.8 of 5 points"]);
     let other_deduction = "rules = ['commit-rule']\n[deduction]\npercent_per_rule = 25\n";
-    assert_says(&grade(place, SLIPS, "by-rule", other_deduction), &[" 1.5 of 5 points"]);
+    assert_says(&grade(place, BREAKS_RULES, "by-rule", other_deduction), &[" 1.5 of 5 points"]);
     assert_says(
         &file(place, "to/amy/grade.md"),
         &[
@@ -57,7 +57,7 @@ fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
 
     // Another test shows the first cause, once its example is hidden.
     let hidden = format!("{other_deduction}[test.a_2A]\nvisibility = 'hidden'\n");
-    assert_says(&grade(place, SLIPS, "by-rule", &hidden), &[" 1.5 of 5 points (as before)"]);
+    assert_says(&grade(place, BREAKS_RULES, "by-rule", &hidden), &[" 1.5 of 5 points (as before)"]);
     let report = file(place, "to/amy/grade.md");
     assert!(report.contains("In b_2B; seed 1") && !report.contains("a_2A"), "{report}");
     grade(place, GOOD, "by-rule", "");
@@ -70,15 +70,15 @@ fn a_cap_needs_no_new_runs_and_names_only_visible_tests() {
     let safety_test = |name: &str| format!("[test.{name}]\nrules = ['step-down']\n");
     let cap = "[cap]\npercent = 50\n";
     let visible = safety_test("a_2A");
-    assert_says(&grade(place, SLIPS, "by-rule", &visible), &[" 3.4 of 5 points"]);
-    let said = grade(place, SLIPS, "by-rule", &format!("{visible}{cap}"));
+    assert_says(&grade(place, BREAKS_RULES, "by-rule", &visible), &[" 3.4 of 5 points"]);
+    let said = grade(place, BREAKS_RULES, "by-rule", &format!("{visible}{cap}"));
     assert_says(&said, &[" 3.4 -> 3 of 5 points (the policy's points changed)"]);
     let why = "Lab 2A is capped at 50 % (0.5 of 1 points), because a_2A broke terms-never-go-back";
     assert_says(&file(place, "to/amy/grade.md"), &[&format!("-0.40  {why}")]);
     assert_says(&file(place, "out/amy/results.json"), &[why]);
     assert_says(&file(place, "out/class.md"), &["3 of 5 (4 tests - 0.6 rules - 0.4 cap) | 0.5 | 2.5 | 0 |"]);
     assert_says(
-        &grade(place, SLIPS, "by-rule", &format!("{}{cap}", safety_test("h_2B"))),
+        &grade(place, BREAKS_RULES, "by-rule", &format!("{}{cap}", safety_test("h_2B"))),
         &[" 2.4 of 5 points"],
     );
     let report = file(place, "to/amy/grade.md");
@@ -108,8 +108,8 @@ fn the_staff_learns_of_a_rule_that_costs_most_of_a_lab() {
 fn the_command_of_a_failed_test_skips_the_earlier_violations_of_its_own_run() {
     let code = r#"pub fn behave(_: &str, seed: u64) -> (u64, &'static str) {
         match seed {
-            2 => (1, "slips terms-never-go-back\nit commits too early\nrule commit-rule"),
-            _ => (0, "slips one-vote-per-term,commit-rule"),
+            2 => (1, "tolerates terms-never-go-back\nit commits too early\nrule commit-rule"),
+            _ => (0, "tolerates one-vote-per-term,commit-rule"),
         }
     }"#;
     let place = &*shared_course();
@@ -122,7 +122,7 @@ fn the_command_of_a_failed_test_skips_the_earlier_violations_of_its_own_run() {
 /// The runs of `c_3A` end as `LAST` says. `b_2B` also fails with a published seed, so that the grade has a page.
 const LEAKS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, String) {
     match test.rsplit("::").next() {
-        Some("h_2B") => (1, "slips log-matching\nPLANTED\nrule state-machine-safety".into()),
+        Some("h_2B") => (1, "tolerates log-matching\nPLANTED\nrule state-machine-safety".into()),
         Some("b_2B") if seed == 4 => (1, "it is late\nrule no-agreement".into()),
         _ if seed <= 4 => (0, String::new()),
         Some("a_2A") => (1, format!("index out of bounds: PLANTED {seed}\n\nat raft/src/log.rs:7:9")),
