@@ -189,7 +189,7 @@ mod tests {
             let points = if is_wrong && has_failed { 0.0 } else { 1.0 };
             let breaches = if is_wrong { &violations[..] } else { &[] };
             let lab = Lab::of_test(name).unwrap();
-            (name, ScoredTest { lab, points, points_max: 1.0, breaches, is_untested: false })
+            (name, ScoredTest { lab, points, breaches })
         });
         policy(settings).caps(&tests, has_failed.then_some(TESTS[place]).as_slice()).pop()
     }

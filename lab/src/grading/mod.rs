@@ -8,6 +8,7 @@ mod our_names;
 pub mod policy;
 pub(crate) mod preview;
 pub mod rounding;
+pub mod score_sheet;
 pub mod scoring;
 #[cfg(test)]
 mod scoring_properties;

@@ -46,10 +46,7 @@ impl Default for DeductionPolicy {
 pub struct ScoredTest<'a> {
     pub lab: Lab,
     pub points: f64,
-    pub points_max: f64,
     pub breaches: &'a [ViolationSummary],
-    /// Whether it has passed although no run met its precondition. This costs nothing.
-    pub is_untested: bool,
 }
 
 /// The points that a broken rule costs in the tests of one lab that pass.
@@ -103,9 +100,7 @@ mod tests {
         let tests = labs.iter().zip(&violations).map(|((lab, points, _), violations)| ScoredTest {
             lab: lab.parse().unwrap(),
             points: *points,
-            points_max: 100.0,
             breaches: violations,
-            is_untested: false,
         });
         let deductions = DeductionPolicy::default().apply(&Vec::from_iter(tests));
         Vec::from_iter(

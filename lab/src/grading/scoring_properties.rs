@@ -4,8 +4,10 @@
 use suite_protocol::{ToleratedViolation, Warning, WarningKind};
 
 use super::policy::Policy;
-use super::scoring::{ScoredTest, Scoring};
+use super::score_sheet::ScoreSheet;
+use super::scoring::Scoring;
 use crate::course::labs::Lab;
+use crate::engine::workspace::Test;
 use crate::outcome::run::{FinishedRun, RunResult};
 
 const RULES: [&str; 5] =
@@ -104,21 +106,10 @@ impl Case {
             while let Some(batch) = batches.next(&mut tally) {
                 batch.into_iter().for_each(|seed| tally.count(seed, self.run(test, seed, &seeds)));
             }
-            (test, tally.breaches.list(), tally)
+            (Test { name: test.into(), lab: Lab::of_test(test).unwrap(), suite: 0 }, tally)
         });
-        let tests = results.each_ref().map(|(test, violations, tally)| {
-            let (lab, points_max) = (Lab::of_test(test).unwrap(), self.policy.points_of(test));
-            let points = if tally.outcome().is_pass() { points_max } else { 0.0 };
-            let is_untested = tally.warnings.is_untested(tally.passed.into());
-            ScoredTest { lab, points, points_max, breaches: violations, is_untested }
-        });
-        let mut terms = Vec::from(tests.map(|it| (it.lab, it.points)));
-        terms.extend(self.policy.deductions(&tests).iter().map(|it| (it.lab, -it.points)));
-        let failed =
-            results.iter().filter(|(.., tally)| tally.outcome().is_failure()).map(|(test, ..)| *test);
-        let caps = self.policy.caps(&Vec::from_iter(TESTS.into_iter().zip(tests)), &Vec::from_iter(failed));
-        terms.extend(caps.iter().map(|cap| (cap.lab, -cap.lost)));
-        ["2A", "2B"].map(|lab| terms.iter().filter(|it| it.0.name() == lab).map(|it| it.1).sum())
+        let sheet = ScoreSheet::of(&self.policy, &results.each_ref().map(|(test, tally)| (test, tally)));
+        ["2A", "2B"].map(|lab| sheet.labs[&lab.parse::<Lab>().unwrap()])
     }
 
     fn without(&self, is_removed: impl Fn(&(&str, usize, Event)) -> bool) -> Case {

@@ -55,6 +55,11 @@ impl FailedSeed {
         FailedSeed { taught_rule: run.taught_rule.clone(), ..FailedSeed::new(seed, &run.violation) }
     }
 
+    /// Whether the run has reached a `todo!()`.
+    pub fn is_unwritten(&self) -> bool {
+        self.headline.contains("not yet implemented")
+    }
+
     /// The rule whose step of the guide gives the advice.
     pub(crate) fn rule_to_teach(&self) -> Option<&str> {
         rules::to_teach(self.taught_rule.as_deref(), self.rule.as_deref())

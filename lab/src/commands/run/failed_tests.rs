@@ -11,8 +11,6 @@ use crate::tracking::step_order::StepOrder;
 
 /// The maximum number of entries in the overview.
 const ENTRIES_MAX: usize = 6;
-/// The message of `todo!()`.
-const UNWRITTEN: &str = "not yet implemented";
 
 #[derive(Clone)]
 pub(super) struct FailedTest<'a> {
@@ -56,7 +54,7 @@ pub(super) fn in_order<'a>(
     let earliest = failed.first().map(|(_, step, _)| *step);
     let decided = |(_, step, failed): (_, _, FailedTest<'a>)| {
         let is_begun = Some(step) == earliest || balances[&step] > 0;
-        FailedTest { may_lead: is_begun && !failed.first.failure.headline.contains(UNWRITTEN), ..failed }
+        FailedTest { may_lead: is_begun && !failed.first.failure.is_unwritten(), ..failed }
     };
     failed.into_iter().map(decided).collect()
 }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use crate::course::names::Names;
 use crate::engine::workspace::{Selection, Test};
-use crate::grading::cap::Cap;
 use crate::grading::policy::{Policy, points_text};
 use crate::grading::preview::Preview;
 use crate::grading::rounding::{apportioned, rounded, total};
+use crate::grading::score_sheet::ScoreSheet;
 use crate::grading::scoring::{Deduction, ScoredTest};
 use crate::outcome::tally::{Outcome, Tally};
 use crate::outcome::violation_summary::{ViolationSummary, replay_command};
@@ -81,14 +81,13 @@ pub(super) fn points(
         let tests = accepted.iter().filter(|(_, tally)| of(tally.outcome()));
         total(tests.map(|(test, _)| policy.points_of(&test.name)))
     };
-    let [won, open, most] =
-        [sum(|it| it.is_pass()), sum(|it| !it.is_pass() && !it.is_failure()), sum(|_| true)];
-    let (deducted, mut losses) = losses(selection, accepted, policy);
+    let [open, most] = [sum(|it| !it.is_pass() && !it.is_failure()), sum(|_| true)];
+    let ScoreSheet { labs, caps } = ScoreSheet::of(policy, accepted);
+    let capped = total(labs.into_values());
+    let points = total(caps.iter().map(|cap| cap.lost).chain([capped]));
+    let mut losses = losses(selection, accepted, policy);
     let costs = Vec::from_iter(losses.values().map(|losses| total(losses.iter().map(|loss| loss.lost))));
-    let points = total([won, -deducted].into_iter());
     let costs = apportioned(&costs, rounded(most) - rounded(open) - rounded(points));
-    let caps = caps(accepted, policy);
-    let capped = total([points].into_iter().chain(caps.iter().map(|cap| -cap.lost)));
     let lost =
         apportioned(&Vec::from_iter(caps.iter().map(|cap| cap.lost)), rounded(points) - rounded(capped));
     let caps = caps.iter().zip(lost).map(|(cap, lost)| {
@@ -113,29 +112,13 @@ pub(super) fn points(
     format!("{}{doubt}{open}\n{}", line(capped), String::from_iter(entries.chain(caps).chain(notes)))
 }
 
-fn caps(results: &[(&Test, &Tally)], policy: &Policy) -> Vec<Cap> {
-    let violations = Vec::from_iter(results.iter().map(|(_, tally)| tally.breaches.list()));
-    let (mut tests, mut failed) = (Vec::new(), Vec::new());
-    for ((test, tally), breaches) in results.iter().zip(&violations) {
-        let (name, points_max) = (test.name.as_str(), policy.points_of(&test.name));
-        let points = if tally.outcome().is_pass() { points_max } else { 0.0 };
-        tests.push((name, ScoredTest { lab: test.lab, points, points_max, breaches, is_untested: false }));
-        failed.extend(tally.outcome().is_failure().then_some(name));
-    }
-    policy.caps(&tests, &failed)
-}
-
 /// The losses under each rule, and those without one.
 type Losses<'a> = BTreeMap<Option<String>, Vec<Loss<'a>>>;
 
-/// The sum of the deductions from tests that passed, and all losses. Empty unless the policy scores by rule.
-fn losses<'a>(
-    selection: &'a Selection,
-    results: &[(&'a Test, &Tally)],
-    policy: &Policy,
-) -> (f64, Losses<'a>) {
-    let (mut deducted, mut losses) = (0.0, Losses::new());
-    let Some(formula) = policy.deduction_policy() else { return (deducted, losses) };
+/// Empty unless the policy scores by rule.
+fn losses<'a>(selection: &'a Selection, results: &[(&'a Test, &Tally)], policy: &Policy) -> Losses<'a> {
+    let mut losses = Losses::new();
+    let Some(formula) = policy.deduction_policy() else { return losses };
     for (test, tally) in results {
         let (points, violations) = (policy.points_of(&test.name), &tally.breaches.list());
         let mut add = |rule: Option<String>, lost: f64, share: String| {
@@ -152,21 +135,13 @@ fn losses<'a>(
             add(tally.first.as_ref().and_then(|it| it.failure.rule.clone()), points, "failed: all".into());
         } else if tally.outcome().is_pass() {
             // With 100 points, each deduction is a percentage.
-            let scored = ScoredTest {
-                lab: test.lab,
-                points: 100.0,
-                points_max: 100.0,
-                breaches: violations,
-                is_untested: false,
-            };
+            let scored = ScoredTest { lab: test.lab, points: 100.0, breaches: violations };
             for Deduction { rule, points: percent, .. } in formula.apply(&[scored]) {
-                let lost = points * percent / 100.0;
-                deducted += lost;
-                add(rule, lost, format!("passed: {} %", points_text(percent)));
+                add(rule, points * percent / 100.0, format!("passed: {} %", points_text(percent)));
             }
         }
     }
-    (deducted, losses)
+    losses
 }
 
 /// The part of its `points` that one test has `lost` for one rule.

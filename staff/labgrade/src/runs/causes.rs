@@ -14,9 +14,6 @@ const REPORTS_MAX: usize = 12;
 const PAGES_MAX: usize = 10;
 const PACKED_MAX: usize = 3 << 20;
 
-/// The message of `todo!()`.
-const UNWRITTEN: &str = "not yet implemented";
-
 /// A packed event log, or the reason why there is none.
 pub(crate) type PackedLog = Result<String, String>;
 
@@ -98,7 +95,7 @@ impl Results {
             let ExampleRun { test, violation, .. } = cause;
             let Some(test) = self.tests.iter().find(|known| known.name == *test) else { return false };
             // A `todo!()` has a certain location, but must not displace a mistake in the code that is written.
-            let may_lead = violation.after.is_empty() && !violation.example.headline.contains(UNWRITTEN);
+            let may_lead = violation.after.is_empty() && !violation.example.is_unwritten();
             let is_certain = test.locations.get(&violation.key).is_some_and(|location| location.is_certain);
             may_lead && is_certain && self.is_public(test, violation)
         };

@@ -1,6 +1,7 @@
 //! The points of a submission: those of its tests, less the deductions for broken rules and the caps.
 
 use lab::course::labs::Lab;
+use lab::grading::score_sheet::lab_points;
 use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
 
 use super::{GradeState, GradedTest, Results, TestStatus, total};
@@ -12,18 +13,8 @@ impl Results {
     }
 
     pub(crate) fn points_of(&self, lab: Lab) -> f64 {
-        let earned = self.tests.iter().filter(|test| test.lab == lab).map(|test| test.points);
-        let capped = self.caps.iter().filter(|cap| cap.lab == lab).map(|cap| -cap.lost);
-        total(
-            earned
-                .chain(
-                    self.deductions
-                        .iter()
-                        .filter(|deduction| deduction.lab == lab)
-                        .map(|deduction| -deduction.points),
-                )
-                .chain(capped),
-        )
+        let tests = Vec::from_iter(self.tests.iter().map(GradedTest::scored));
+        lab_points(lab, &tests, &self.deductions, &self.caps)
     }
 
     /// The points of a test after its deductions.
@@ -69,7 +60,6 @@ impl Results {
 
 impl GradedTest {
     fn scored(&self) -> ScoredTest<'_> {
-        let GradedTest { lab, points, points_max, ref violations, .. } = *self;
-        ScoredTest { lab, points, points_max, breaches: violations, is_untested: self.is_untested() }
+        ScoredTest { lab: self.lab, points: self.points, breaches: &self.violations }
     }
 }
