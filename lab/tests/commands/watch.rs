@@ -179,7 +179,7 @@ fn a_save_stops_the_running_tests_and_starts_again() {
 
 #[test]
 fn a_saved_scenario_that_fails_or_cannot_run_is_no_pass() {
-    let place = tree(&BAD.replace("b_2B", "own_scenarios"));
+    let place = tree(&BAD.replace("ends_with(\"b_2B", "contains(\"own_scenarios"));
     let root = place.path();
     put(root, "raft/tests/suite.rs", &suite("raft", &["lab::a_2A", "lab::b_2B", "play::own_scenarios"]));
     assert_says(&output(root, "run own_scenarios", 2), &["no scenario is saved"]);
