@@ -8,6 +8,7 @@ use std::path::Path;
 use super::forbidden_code::ForbiddenCode;
 use super::submission::{Content, Handout, SKIPPED, Submission, leads_to_student_dir};
 use crate::course::labs::Package;
+use crate::course::staff_file;
 use crate::starter::checksums::LIST;
 use crate::starter::student_files::is_student_file;
 use crate::system::files::naming;
@@ -31,6 +32,11 @@ impl Preview {
             notes: vec![format!("(the project could not be checked: {error})")],
             ..Preview::default()
         })
+    }
+
+    /// Like [`Preview::of`], but empty for a learner without staff, who hands nothing in.
+    pub(crate) fn in_course(root: &Path) -> Preview {
+        if staff_file::has_staff(root) { Preview::of(root) } else { Preview::default() }
     }
 
     fn read(root: &Path) -> io::Result<Preview> {

@@ -100,7 +100,7 @@ fn keep_labs(
     manifests::leave_out(tree, &left_out)
 }
 
-/// Removes everything of the labs that are not released, except their declarations.
+/// Removes everything of the labs that are not released, except their declarations, and the way to a solution.
 fn withhold(tree: &mut Files, release: &Release) -> Result<(), StarterError> {
     let needed: Vec<String> = release.labs.iter().copied().flat_map(pages::pages_of).collect();
     for lab in Lab::all().filter(|lab| !release.labs.contains(lab)) {
@@ -112,6 +112,7 @@ fn withhold(tree: &mut Files, release: &Release) -> Result<(), StarterError> {
             tree.retain(|name, _| !name.starts_with("docs/") || name.rsplit('/').next() != Some(&page));
         }
     }
+    tree.retain(|name, _| name.rsplit('/').next() != Some(pages::BORROWING));
     keep_labs(tree, |it| release.has(it), &[])
 }
 

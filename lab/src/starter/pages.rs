@@ -2,15 +2,21 @@
 //!
 //! The guides of other labs are left out, with their rows in tables. So are the lines between
 //! `<!-- only course 2026 -->` and `<!-- end of course -->`, unless the tree is of that course, and those
-//! between `<!-- only lab 2A -->` and `<!-- end of lab -->`, unless it has that lab. Marks do not nest.
+//! between `<!-- only lab 2A -->` and `<!-- end of lab -->`, unless it has that lab. The marks
+//! `<!-- only with staff -->` and `<!-- only without staff -->`, which end at `<!-- end of staff -->`, ask whether
+//! the tree comes from a `course.toml`. Marks do not nest.
 
 use super::files::Files;
+use super::release::Release;
 use crate::course::examples;
 use crate::course::labs::Lab;
 use crate::course::syllabus::Syllabus;
 
 const BEGIN: [&str; 2] = ["<!-- only ", " -->"];
-const ENDS: [&str; 2] = ["<!-- end of course -->", "<!-- end of lab -->"];
+const ENDS: [&str; 3] = ["<!-- end of course -->", "<!-- end of lab -->", "<!-- end of staff -->"];
+
+/// The page that leads to a solution, which the students of a course do not get.
+pub(super) const BORROWING: &str = "borrowing.md";
 
 /// The pages whose commands are examples for any lab. Other pages show what their commands print.
 const WITH_EXAMPLES: [&str; 3] = ["README.md", "docs/running.md", "docs/zh/running.md"];
@@ -23,10 +29,16 @@ pub(super) fn fit(tree: &mut Files, syllabus: Syllabus) {
     let is_there = |lab: &Lab| tree.contains_key(&format!("{}/tests/suite.rs", lab.package().directory()));
     let (labs, withheld): (Vec<Lab>, Vec<Lab>) = syllabus.labs().partition(is_there);
     let of_courses = Syllabus::all().filter(|it| *it != syllabus).map(|it| format!("course-{it}.md"));
-    let left_out =
+    let mut left_out =
         Vec::from_iter(Lab::all().filter(|lab| !labs.contains(lab)).flat_map(pages_of).chain(of_courses));
-    let marks =
+    let mut marks =
         Vec::from_iter(labs.iter().map(|lab| format!("lab {lab}")).chain([format!("course {syllabus}")]));
+    if tree.contains_key(Release::FILE) {
+        marks.push("with staff".into());
+        left_out.push(BORROWING.into());
+    } else {
+        marks.push("without staff".into());
+    }
     for (directory, _) in EDITIONS {
         left_out.iter().for_each(|page| drop(tree.remove(&format!("{directory}{page}"))));
     }
@@ -161,6 +173,15 @@ mod tests {
             <!-- end of course -->\n\nz\n";
         assert_eq!(fitted("2023", &[("README.md", page)]), ["a\n\nold\n\nz\n"]);
         assert_eq!(fitted("2026", &[("README.md", page)]), ["a\n\nnew\n\nz\n"]);
+    }
+
+    #[test]
+    fn only_a_course_speaks_of_staff_and_only_a_learner_may_borrow() {
+        let page = "a\n\n<!-- only with staff -->\n\nhand in\n\n<!-- only without staff -->\n\nborrow\n\n\
+            <!-- end of staff -->\n\nz\n";
+        let files = [("README.md", page), ("docs/borrowing.md", "# B\n"), (Release::FILE, "")];
+        assert_eq!(fitted("2023", &files), ["a\n\nhand in\n\nz\n"]);
+        assert_eq!(fitted("2023", &files[..2]), ["a\n\nborrow\n\nz\n", "# B\n"]);
     }
 
     #[test]

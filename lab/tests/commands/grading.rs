@@ -5,7 +5,9 @@ use std::path::Path;
 
 use crate::{assert_says, lab, output, tree};
 use lab::stand_in::{BREAKS_RULES, GOOD, put};
+use lab::starter::Release;
 
+const RELEASE: &str = "course = 2023\nlabs = ['2A', '3A']\n";
 const POLICY: &str = "labs = [\"2A\"]\n[seeds]\npublished = { first = 1, count = 4 }\nderived = 0\n";
 
 /// Writes the list of the course's files, as `cargo lab new` does.
@@ -30,6 +32,11 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
     put(root, "raft/build.rs", "fn main() {}");
     put(root, "raft/tests/suite.rs", &(fs::read_to_string(root.join("raft/tests/suite.rs")).unwrap() + "\n"));
     put(root, "kvraft/src/lib.rs", &format!("{GOOD}pub const S: &str = env!(\"PATH\");\n"));
+    for command in &commands[..2] {
+        let said = lab(root, command).0;
+        assert!(said.contains("2A") && !said.contains("grader"), "a learner without staff reads: {said}");
+    }
+    put(root, Release::FILE, RELEASE);
     for command in commands {
         let refusal =
             "The grader would refuse the labs that need this code:\n  It contains code that is not allowed";
@@ -42,6 +49,8 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
         assert_says(&lab(root, command).0, &parts);
     }
     assert_eq!(lab(root, &["doctor"]).1, Some(1));
+    // A policy asks for the grader's view, with or without staff.
+    fs::remove_file(root.join(Release::FILE)).unwrap();
     put(root, "student.toml", POLICY);
     assert_says(&output(root, "run --policy student.toml", 0), &["1 of 1 points"]);
     put(root, "student.toml", &POLICY.replace("\"2A\"", "\"2A\", \"3A\""));
@@ -108,10 +117,11 @@ fn doctor_names_a_crate_that_was_added_to_a_real_tree() {
     let root = place.path().join("my-raft");
     // Without Cargo, the last check is not made. Its build would take minutes.
     let doctor = || crate::lab_with(&[("CARGO", "no-such-program")], &root, &["doctor"]);
-    assert_says(
-        &doctor().0,
-        &["the grader would refuse and ignore nothing", "not checked: cargo cannot be run"],
-    );
+    let said = doctor().0;
+    assert!(said.contains("not checked: cargo cannot be run") && !said.contains("submission"), "{said}");
+    put(&root, Release::FILE, RELEASE);
+    assert_says(&doctor().0, &["the grader would refuse and ignore nothing"]);
+    fs::remove_file(root.join(Release::FILE)).unwrap();
     let manifest = fs::read_to_string(root.join("raft/Cargo.toml")).unwrap();
     put(&root, "raft/Cargo.toml", &manifest.replace("[dependencies]\n", "[dependencies]\nitoa = \"1\"\n"));
     let (said, code) = doctor();

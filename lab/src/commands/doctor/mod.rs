@@ -17,6 +17,7 @@ use crate::commands::container;
 use crate::commands::container::engine::{Engine, NoEngine};
 use crate::course::compiler;
 use crate::course::labs::Package;
+use crate::course::staff_file;
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::Preview;
 use crate::system::exit;
@@ -119,7 +120,8 @@ pub fn run_with(more: &[&dyn Fn() -> Finding], stalls: &dyn Fn() -> Finding) -> 
     }
     let preview = if tree.is_ok() { Preview::of(root) } else { Preview::default() };
     let loses_points = Package::all().any(|package| preview.refuses(package)) || preview.adds_crates;
-    if tree.is_ok() {
+    // A course may hand out projects without a `course.toml`, so every project hears what a grader would object to.
+    if tree.is_ok() && (staff_file::has_staff(root) || preview.text().is_some()) {
         show(&submission(&preview, loses_points));
     }
     // This check is the last, because it may take minutes. It could not work on a machine that lacks something.

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use suite_protocol::Measurement;
 
+use crate::course::staff_file;
 use crate::engine::workspace::Test;
 use crate::engine::{Engine, Plan, Unit};
 use crate::outcome::run::{FinishedRun, RunResult};
@@ -68,9 +69,12 @@ pub(super) fn tables(root: &Path, engine: &Engine<'_>, tallies: &[Tally]) -> io:
         references.extend(read(&path(root, test))?.remove(test.short_name()).map(|it| (number, it)));
     }
     let runs = measure(engine, references.keys().copied().collect())?;
+    let comfort = if staff_file::has_staff(root) { "This costs no point." } else { "This fails no test." };
     Ok(runs
         .iter()
-        .map(|(number, run)| table(engine.selection.name_of(&tests[*number]), run, &references[number]))
+        .map(|(number, run)| {
+            table(engine.selection.name_of(&tests[*number]), run, &references[number], comfort)
+        })
         .collect())
 }
 
@@ -110,7 +114,8 @@ fn read(path: &Path) -> io::Result<Reference> {
     }
 }
 
-fn table(test: &str, run: &FinishedRun, reference: &Figures) -> String {
+/// `comfort` is the sentence that follows any remarks.
+fn table(test: &str, run: &FinishedRun, reference: &Figures, comfort: &str) -> String {
     if run.result != RunResult::Passed || run.measurements.is_empty() {
         return format!(
             "\n{test} measured no costs with seed {SEED}; to see why: cargo lab replay {test} {SEED}\n"
@@ -134,7 +139,7 @@ fn table(test: &str, run: &FinishedRun, reference: &Figures) -> String {
         }
     }
     if !remarks.is_empty() {
-        table += &format!("{remarks}This costs no point. To see the run: cargo lab replay {test} {SEED}\n");
+        table += &format!("{remarks}{comfort} To see the run: cargo lab replay {test} {SEED}\n");
     }
     table
 }

@@ -51,7 +51,9 @@ impl<'a> Session<'a> {
         time: Option<Time>,
         policy: Option<Policy>,
     ) -> io::Result<Session<'a>> {
-        let (sources, preview) = (Sources::read(workspace.root()), Preview::of(workspace.root()));
+        let root = workspace.root();
+        let sources = Sources::read(root);
+        let preview = if policy.is_some() { Preview::of(root) } else { Preview::in_course(root) };
         let selection = match &policy {
             Some(policy) => select_graded(workspace, filters, policy)?,
             None => workspace.select(filters)?,

@@ -133,7 +133,7 @@ impl Job {
         let work = move || {
             let sources = Sources::read(&course.root);
             let root = course.root.clone();
-            let preview = Some(thread::spawn(move || Preview::of(&root)));
+            let preview = Some(thread::spawn(move || Preview::in_course(&root)));
             let mut work = Work {
                 course,
                 sources,

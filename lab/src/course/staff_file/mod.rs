@@ -86,6 +86,11 @@ fn follow(choices: &Choices, own: Files, files: &mut Files) -> Result<(), String
     Ok(())
 }
 
+/// Whether the clone, image or tree at `root` follows a staff's file. If not, its user learns alone.
+pub(crate) fn has_staff(root: &Path) -> bool {
+    sources::has_staff_file(root) || root.join(Release::FILE).is_file()
+}
+
 /// The release of the clone, image or tree at `root`. `None` if no staff own it.
 pub fn release(root: &Path) -> io::Result<Option<Release>> {
     if let Some(choices) = choices(root)? {
