@@ -54,14 +54,10 @@ fn violation_report<M: Model>(
         (violation.core.len(), if violation.core.len() == 1 { "operation" } else { "operations" });
     let _ = match violation.core_is_minimal {
         true if count == 1 => writeln!(out, "One operation is enough to see it:"),
-        true => writeln!(
-            out,
-            "These {count} {those} contradict each other; without any one of them the rest is possible:"
-        ),
         false if count > shown.len() => {
             writeln!(out, "{count} {those} contradict each other, the last {} of which are:", shown.len())
         }
-        false => writeln!(out, "These {count} {those} contradict each other:"),
+        _ => writeln!(out, "These {count} {those} contradict each other:"),
     };
     out.push_str(&picture(model, history, shown));
     if !violation.partial.is_empty() {

@@ -45,8 +45,8 @@ pub struct Violation {
     pub sentence: String,
     /// Ids of a small set of operations that cannot have happened together, in the order of their calls.
     pub core: Vec<usize>,
-    /// Whether every operation of the core is necessary: without any one of them, the others could have
-    /// happened.
+    /// Whether every operation of the core is necessary: if the result and the time of any one of them were
+    /// unknown, the others could have happened.
     pub core_is_minimal: bool,
     /// The operation that could not be linearized, if a search found the violation. No order contains all
     /// operations up to its return.

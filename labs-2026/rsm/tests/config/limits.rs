@@ -37,8 +37,8 @@ pub(crate) const MIT_WAIT: Limit = Limit::time(
     "wait in MIT's tests",
     Duration::from_secs(30),
     [
-        "in MIT's tests instead: an increment with its election, catching up, or the return of a call after `kill`",
-        "MIT 的测试改用这个限制：一次递增（包括选举）、追上其他服务器，或 `kill` 之后调用返回",
+        "any wait in the tests from MIT: for an increment, for catching up, or for a call to return after `kill`",
+        "来自 MIT 的测试里的每次等待：等一次递增完成、等服务器追上，或等调用在 `kill` 之后返回",
     ],
 );
 
