@@ -14,8 +14,13 @@ use crate::system::files::read_text;
 /// The directory in `steps` with the recipes.
 pub(crate) const RECIPES: &str = "recipes";
 
-/// The tags before and after a recipe in a guide. A course that leaves the recipes out removes them by these.
+/// The tags around a part of a guide that has recipes or leads to them. A course without recipes removes such parts.
 pub const RECIPE_FOLD: [&str; 2] = ["<details class=\"recipe\">", "</details>"];
+
+/// The path of the file with a lab's recipes, from the top of a tree.
+pub fn recipes_file(lab: Lab) -> String {
+    format!("{}/steps/{RECIPES}/{}.toml", lab.package().directory(), lab.name().to_lowercase())
+}
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -147,12 +152,12 @@ impl LabSteps {
         if !lab.package().is_in(root) || !path.is_file() {
             return Ok(None);
         }
+        let recipes = root.join(recipes_file(lab));
         let mut lab: LabSteps = parse(&path)?;
         let has_step = |test: &String| lab.steps.iter().any(|step| step.tests.contains(test));
         let others: Vec<String> =
             lab.tests.iter().map(|it| it.name.clone()).filter(|it| !has_step(it)).collect();
         lab.steps.last_mut().ok_or_else(|| wrong(&path, "there is no step"))?.tests.extend(others);
-        let recipes = path.with_file_name(RECIPES).join(path.file_name().unwrap_or_default());
         if recipes.is_file() {
             lab.add_recipes(parse(&recipes)?);
         }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language, RECIPE_FOLD, Step};
+use lab::course::steps::{LabSteps, Language, RECIPE_FOLD, Step, recipes_file};
 
 use crate::limits;
 use crate::workspace::{self, root};
@@ -39,9 +39,10 @@ pub fn renewed(path: &Path, text: &str, lab: Lab, language: Language) -> Result<
         return Ok(None);
     };
     let (mut renewed, mut rest) = (String::new(), text);
-    for part in
-        [step_by_step(&steps, language) + &limits::section(lab, language), check_your_work(&steps, language)]
-    {
+    for part in [
+        step_by_step(lab, &steps, language) + &limits::section(lab, language),
+        check_your_work(&steps, language),
+    ] {
         let found =
             rest.split_once(MARKS[0]).and_then(|(before, rest)| Some((before, rest.split_once(MARKS[1])?.1)));
         let (before, after) =
@@ -61,7 +62,9 @@ struct Frame {
     other_tests: &'static str,
     rules: &'static str,
     mistakes: &'static str,
-    recipe: &'static str,
+    stuck: &'static str,
+    /// What stands before and after the path of the file with the recipes.
+    recipes: [&'static str; 2],
     stop: &'static str,
     comma: &'static str,
 }
@@ -74,7 +77,12 @@ const ENGLISH: Frame = Frame {
     other_tests: "Tests: all the remaining ones.",
     rules: "Rules: ",
     mistakes: "Common mistakes:",
-    recipe: "Stuck? The recipe",
+    stuck: "Stuck?",
+    recipes: [
+        "Press `h` in `cargo lab watch` for one hint after another. The last hint of a step is its recipe, which says \
+         what to write. This guide shows no recipe, so that you do not read one by accident. The recipes are also in ",
+        ".",
+    ],
     stop: ". ",
     comma: ", ",
 };
@@ -87,7 +95,12 @@ const CHINESE: Frame = Frame {
     other_tests: "测试：其余的全部测试。",
     rules: "规则：",
     mistakes: "常见的错误：",
-    recipe: "卡住了？看具体做法",
+    stuck: "卡住了？",
+    recipes: [
+        "在 `cargo lab watch` 里按 `h`，可以逐条查看提示。每一步的最后一条提示是具体做法，直接告诉你该写什么。\
+         为了不让你无意中读到，本指南不包含具体做法。具体做法也在 ",
+        " 里。",
+    ],
     stop: "。",
     comma: "、",
 };
@@ -123,9 +136,14 @@ fn check_your_work(lab: &LabSteps, language: Language) -> String {
     format!("## {title}\n\n{points}\n")
 }
 
-fn step_by_step(lab: &LabSteps, language: Language) -> String {
+fn step_by_step(name: Lab, lab: &LabSteps, language: Language) -> String {
     let frame = if language == Language::Chinese { CHINESE } else { ENGLISH };
     let mut text = format!("## {}\n\n{}\n", frame.title, frame.intro);
+    if lab.steps.iter().any(|step| step.recipe(language).is_some()) {
+        // An editor shows a fold open, so the fold only says where the recipes are.
+        let [before, after] = frame.recipes;
+        text += &folded(RECIPE_FOLD, frame.stuck, &format!("{before}`{}`{after}", recipes_file(name)));
+    }
     for (number, step) in (1..).zip(&lab.steps) {
         text += &format!("\n### {number}. {}\n\n", step.words(language).title);
         // The last step gets every test that no other step names, so its list would say nothing new.
@@ -164,15 +182,7 @@ fn step_text(step: &Step, tests: &str, frame: &Frame, language: Language) -> Str
     if !facts.is_empty() {
         text += &format!("\n{}\n", facts.trim_end());
     }
-    text += tests;
-    if let Some(recipe) = step.recipe(language) {
-        // The third hint has the idea on which the recipe builds, and `watch` shows the two in this order. The hint
-        // must stay inside the fold, because a course without recipes leaves it out too.
-        let [.., idea] = &words.hints;
-        let both = with_links(&format!("{idea}\n\n{}", recipe.trim_end()), language);
-        text += &folded(RECIPE_FOLD, frame.recipe, &both);
-    }
-    text
+    text + tests
 }
 
 fn folded([begin, end]: [&str; 2], summary: &str, text: &str) -> String {
@@ -191,17 +201,21 @@ mod tests {
     }
 
     #[test]
-    fn test_names_are_folded_and_a_recipe_begins_with_the_hint_before_it() {
-        let lab = LabSteps::read(&root(), "4B".parse().unwrap()).unwrap().unwrap();
+    fn test_names_are_folded_and_recipes_are_only_pointed_to() {
+        let name = "4B".parse().unwrap();
+        let lab = LabSteps::read(&root(), name).unwrap().unwrap();
         let step = &lab.steps[2];
         for (language, frame) in [(Language::English, ENGLISH), (Language::Chinese, CHINESE)] {
             let text = step_text(step, &folded_tests(step, &frame), &frame, language);
-            let (shown, folds) = text.split_once("<details>").unwrap();
-            let (tests, recipe) = folds.split_once(RECIPE_FOLD[0]).unwrap();
+            let (shown, tests) = text.split_once("<details>").unwrap();
             assert!(step.tests.iter().all(|test| tests.contains(test) && !shown.contains(test)), "{text}");
-            let hint = &step.words(language).hints[2];
-            assert!(recipe.contains(&format!("</summary>\n\n{hint}\n\n")), "{text}");
-            assert_eq!(text.matches(hint).count(), 1, "a course without recipes would show the hint: {text}");
+            let guide = step_by_step(name, &lab, language);
+            assert!(guide.contains("`shardkv/steps/recipes/4b.toml`"), "{guide}");
+            let first_line = step.recipe(language).unwrap().lines().next().unwrap();
+            assert!(
+                !guide.contains(first_line) && !guide.contains(&step.words(language).hints[2]),
+                "{guide}"
+            );
         }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use lab::course::labs::Lab;
+use lab::course::steps::{LabSteps, Language};
 use labdocs::workspace::root;
 use serde::Deserialize;
 
@@ -50,10 +51,20 @@ fn finders() -> BTreeMap<String, Lab> {
         .collect()
 }
 
+/// A lab's guide, followed by the last hint and the recipe of each step.
+fn guide_with_recipes(lab: Lab) -> String {
+    let mut text = fs::read_to_string(root().join("docs").join(lab.guide())).unwrap();
+    for step in LabSteps::read(&root(), lab).unwrap().unwrap().steps {
+        let [.., hint] = &step.words(Language::English).hints;
+        text += &format!("\n\n{hint}\n\n{}", step.recipe(Language::English).unwrap_or_default());
+    }
+    text
+}
+
 fn problems(demands: &[Demand]) -> Vec<String> {
     let (finders, mut problems) = (finders(), Vec::new());
     for lab in Lab::all() {
-        let guide = fs::read_to_string(root().join("docs").join(lab.guide())).unwrap();
+        let guide = guide_with_recipes(lab);
         let paragraphs = guide.split("\n\n").map(|it| Vec::from_iter(it.split_whitespace()).join(" "));
         let paragraphs = Vec::from_iter(paragraphs);
         let own = Vec::from_iter(demands.iter().filter(|demand| demand.lab == lab.name()));
