@@ -33,8 +33,8 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
     put(root, "raft/tests/suite.rs", &(fs::read_to_string(root.join("raft/tests/suite.rs")).unwrap() + "\n"));
     put(root, "kvraft/src/lib.rs", &format!("{GOOD}pub const S: &str = env!(\"PATH\");\n"));
     for command in &commands[..2] {
-        let said = lab(root, command).0;
-        assert!(said.contains("2A") && !said.contains("grader"), "a learner without staff reads: {said}");
+        let (said, code) = lab(root, command);
+        assert!(code == Some(0) && !said.contains("grader"), "a learner without staff reads: {said}");
     }
     put(root, Release::FILE, RELEASE);
     for command in commands {
