@@ -117,8 +117,9 @@ lessons: ## LESSONS="one-vote": the lessons' runs from the last commit, with the
 recording: ## the screen of `cargo lab watch` in docs/running.md; needs tmux
 	staff/steps/recording
 
-recording_serve: ## the screen of `cargo lab serve` in docs/show-it.md; needs tmux, and port 6379 free
+recording_serve: ## the screens of `cargo lab serve` in docs/show-it.md; needs tmux, redis-cli, and port 6379 free
 	staff/steps/recording_serve
+	python3 -B staff/stores/checks/animation.py
 
 ## Short forms
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use toml_edit::{DocumentMut, Item, Table, TableLike, value};
+use toml_edit::{DocumentMut, Item, Table, TableLike, Value, value};
 
 use super::allow_list::is_in;
 use super::files::{Files, StarterError};
@@ -91,9 +91,12 @@ pub(super) fn leave_out(tree: &mut Files, left_out: &[(&str, &str)]) -> Result<(
     let lock = std::str::from_utf8(lock).map_err(|_| StarterError::NotText("Cargo.lock"))?;
     let lock = lock::without(lock, &names).map_err(StarterError::Lock)?;
     for package in packages(tree) {
+        let mut sources = Vec::new();
         edit(tree, &format!("{package}Cargo.toml"), |manifest, _| {
             retain(manifest.get_mut("dev-dependencies"), |name, _| !names.contains(&name));
+            sources = leave_out_options(manifest, &names);
         })?;
+        sources.iter().for_each(|source| drop(tree.remove(&format!("{package}{source}"))));
     }
     let inherited = inherited_dependencies(tree)?;
     edit(tree, "Cargo.toml", |manifest, _| {
@@ -119,6 +122,33 @@ pub(super) fn leave_out(tree: &mut Files, left_out: &[(&str, &str)]) -> Result<(
     })?;
     tree.insert("Cargo.lock".into(), lock.into_bytes().into());
     Ok(())
+}
+
+/// Removes the optional dependencies with these names, the features of the same names, and the programs that require
+/// those. Returns the sources of the programs.
+fn leave_out_options(manifest: &mut DocumentMut, names: &[&str]) -> Vec<String> {
+    let is_named = |feature: &Value| feature.as_str().is_some_and(|name| names.contains(&name));
+    retain(manifest.get_mut("dependencies"), |name, entry| {
+        !names.contains(&name) || entry.get("optional").is_none()
+    });
+    let Some(features) = manifest.get_mut("features").and_then(Item::as_table_mut) else { return Vec::new() };
+    features.retain(|name, _| !names.contains(&name));
+    if let Some(default) = features.get_mut("default").and_then(Item::as_array_mut) {
+        default.retain(|feature| !is_named(feature));
+        default.fmt();
+    }
+    let mut left_out = Vec::new();
+    if let Some(programs) = manifest.get_mut("bin").and_then(Item::as_array_of_tables_mut) {
+        programs.retain(|program| {
+            let required = program.get("required-features").and_then(Item::as_array);
+            let stays = !required.is_some_and(|features| features.iter().any(is_named));
+            if !stays {
+                left_out.extend(sources(program, "src/bin"));
+            }
+            stays
+        });
+    }
+    left_out
 }
 
 /// The entries of `[workspace.dependencies]` that the packages of a tree use.
@@ -220,6 +250,29 @@ mod tests {
             String::from_utf8_lossy(&all["Cargo.toml"]),
             workspace(&["inline", "plain", "table", "unix"])
         );
+    }
+
+    #[test]
+    fn a_package_takes_its_feature_and_its_program_along() {
+        let manifest = |names: &[&str]| {
+            let each = |line: &str| names.iter().map(|name| line.replace('@', name)).collect::<String>();
+            format!(
+                "[features]\ndefault = {names:?}\n{}{}[dependencies]\n{}",
+                each("@ = [\"dep:@\"]\n"),
+                each("[[bin]]\npath = \"@.rs\"\nrequired-features = [\"@\"]\n"),
+                each("@ = { workspace = true, optional = true }\n")
+            )
+        };
+        let mut all = tree(&[
+            ("Cargo.toml", "[workspace]\ndependencies = {}\n"),
+            ("Cargo.lock", "[[package]]\nname = \"a\"\nversion = \"1\"\n"),
+            ("a/Cargo.toml", &manifest(&["b", "c"])),
+            ("a/b.rs", ""),
+            ("a/c.rs", ""),
+        ]);
+        leave_out(&mut all, &[("b", "b")]).unwrap();
+        assert_eq!(String::from_utf8_lossy(&all["a/Cargo.toml"]), manifest(&["c"]));
+        assert_eq!(["a/b.rs", "a/c.rs"].map(|name| all.contains_key(name)), [false, true]);
     }
 
     #[test]

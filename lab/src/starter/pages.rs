@@ -23,8 +23,9 @@ pub(super) fn fit(tree: &mut Files, syllabus: Syllabus) {
     let is_there = |lab: &Lab| tree.contains_key(&format!("{}/tests/suite.rs", lab.package().directory()));
     let (labs, withheld): (Vec<Lab>, Vec<Lab>) = syllabus.labs().partition(is_there);
     let of_courses = Syllabus::all().filter(|it| *it != syllabus).map(|it| format!("course-{it}.md"));
-    let left_out =
-        Vec::from_iter(Lab::all().filter(|lab| !labs.contains(lab)).flat_map(pages_of).chain(of_courses));
+    let needed = Vec::from_iter(labs.iter().copied().flat_map(pages_of));
+    let of_labs = Lab::all().flat_map(pages_of).filter(|page| !needed.contains(page));
+    let left_out = Vec::from_iter(of_labs.chain(of_courses));
     let marks =
         Vec::from_iter(labs.iter().map(|lab| format!("lab {lab}")).chain([format!("course {syllabus}")]));
     for (directory, _) in EDITIONS {

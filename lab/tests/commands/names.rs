@@ -50,7 +50,7 @@ fn commands_take_mits_names_and_the_staffs() {
 fn of_2023(text: &str) -> Vec<String> {
     let text = Vec::from_iter(text.split_whitespace()).join(" ").to_lowercase();
     let text = text.replace("mit's lab ", "").replace("mit 的实验 ", "");
-    let words = ["kvraft", "shardkv", "shardctrler", "lab serve", "show-it", "_3a", "_3b", "_4a", "_4b"];
+    let words = ["kvraft", "shardkv", "shardctrler", "_3a", "_3b", "_4a", "_4b"];
     let numbers = ["lab", "labs", "实验"]
         .map(|lab| ["2", "3", "4", "3a", "3b", "4a", "4b"].map(|it| format!("{lab} {it}")));
     let occurs = |word: &String| {
@@ -98,10 +98,10 @@ fn a_tree_of_2026_begins_with_its_first_lab_and_names_nothing_that_it_lacks() {
 
     let (said, _) = lab(root, &["--help"]);
     assert_says(&said, &["L0, MR1 (MIT's 1)"]);
-    assert!(
-        !said.contains("\n  serve ") && lab(place.path(), &["--help"]).0.contains("\n  serve "),
-        "{said}"
-    );
+    assert_says(&said, &["\n  serve "]);
+    assert_says(&lab(root, &["serve", "2A"]).0, &["no store to serve", "KV4", "5A"]);
+    let manifest = page("real/labserve/Cargo.toml");
+    assert!(manifest.contains("labserve-kvsharded") && of_2023(&manifest).is_empty(), "{manifest}");
 }
 
 /// Regression test: two tests are called `figure8_2C`. The printed commands were refused, `watch` ran only the first,

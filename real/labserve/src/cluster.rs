@@ -1,8 +1,9 @@
-//! [`Cluster`]: three servers on this machine, each a process with its own directory. They can be killed,
-//! paused, cut off and replaced.
+//! [`Cluster`]: the servers of a store on this machine, each a process with its own directory. They can be
+//! killed, paused, cut off and replaced.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStderr, Command, Stdio};
 use std::sync::Arc;
@@ -12,17 +13,22 @@ use parking_lot::Mutex;
 
 use labchannel::Secret;
 
+use crate::adapter::Adapter;
 use crate::directory;
-use crate::ports::{self, Ports, SERVERS};
+use crate::layout::{Layout, MANAGER, REPLICAS};
+use crate::ports::{self, Ports};
 use crate::redis::client::Client;
 use crate::replacement::contract;
 use crate::server::READY;
+use crate::sharding::state::{Change, ShardState};
 
 /// Maximum number of lines of a server's error output that are kept until they are shown. A backtrace or a student's
 /// debug output has many more.
 const MAX_LINES: usize = 6;
 
 pub(crate) struct Cluster {
+    pub(crate) adapter: Adapter,
+    pub(crate) layout: Layout,
     directory: PathBuf,
     /// Further options for each server.
     options: Vec<String>,
@@ -74,18 +80,29 @@ pub(crate) type Info = BTreeMap<String, u64>;
 
 impl Cluster {
     /// Starts the servers with their data in `directory`. Clients use the ports in `redis`.
-    pub(crate) fn start(directory: &Path, redis: Ports, options: Vec<String>) -> io::Result<Cluster> {
+    pub(crate) fn start(
+        adapter: Adapter,
+        directory: &Path,
+        redis: &[u16],
+        options: Vec<String>,
+    ) -> io::Result<Cluster> {
         let secret = directory.join("secret");
         directory::create(directory)
+            .and_then(|()| directory::check_store(directory, adapter.lab))
             .and_then(|()| if secret.exists() { Ok(()) } else { Secret::create(&secret) })
             .map_err(|error| {
                 io::Error::other(format!("cannot use the directory {}: {error}", directory.display()))
             })?;
-        let members = redis.map(|port| Member { port, ..Member::default() }).into();
+        let members = redis.iter().map(|&port| Member { port, ..Member::default() }).collect();
+        let (layout, peers) = (Layout::new(adapter.lab, REPLICAS), ports::any(redis.len(), redis)?);
         let mut cluster =
-            Cluster { directory: directory.to_owned(), options, peers: ports::any(&redis)?, members };
-        (0..SERVERS).try_for_each(|server| cluster.restart(server))?;
+            Cluster { adapter, layout, directory: directory.to_owned(), options, peers, members };
+        cluster.servers().try_for_each(|server| cluster.restart(server))?;
         Ok(cluster)
+    }
+
+    pub(crate) fn servers(&self) -> Range<usize> {
+        self.layout.servers()
     }
 
     /// Starts a server if it is not running.
@@ -96,13 +113,13 @@ impl Cluster {
     /// Kills a server, and starts a new member without data in its place. Does not wait for the others to admit it.
     /// Returns an error, and changes nothing, if they cannot.
     pub(crate) fn replace(&mut self, server: usize) -> io::Result<()> {
-        contract::check(SERVERS)?;
+        contract::check(self.adapter, REPLICAS)?;
         let is_member = |other| self.info(other).is_some_and(|info| info.get("is_member") == Some(&1));
-        if let Some(other) = (0..SERVERS).find(|other| *other != server && !is_member(*other)) {
+        if let Some(other) = self.servers().find(|other| *other != server && !is_member(*other)) {
             return Err(io::Error::other(format!(
                 "that needs a majority, so server {other} must run as a member"
             )));
-        } else if (0..SERVERS).any(|server| self.is_cut(server)) {
+        } else if self.servers().any(|server| self.is_cut(server)) {
             return Err(io::Error::other("heal the network first"));
         }
         self.kill(server);
@@ -114,17 +131,17 @@ impl Cluster {
         if member.process.is_some() {
             return Ok(());
         }
-        let address = |port| format!("127.0.0.1:{port}");
+        let address = |port: &u16| format!("127.0.0.1:{port}");
         let mut command = Command::new(std::env::current_exe()?);
         command.args([
             "--supervised",
             "--discard",
             "--peers",
-            &self.peers.map(address).join(","),
+            &self.peers.iter().map(address).collect::<Vec<_>>().join(","),
             "--me",
             &server.to_string(),
         ]);
-        command.args(["--redis", &address(member.port)]).args(&self.options).args(options);
+        command.args(["--redis", &address(&member.port)]).args(&self.options).args(options);
         command.arg("--secret-file").arg(self.directory.join("secret"));
         command.arg("--directory").arg(self.directory.join(format!("server-{server}")));
         // Each server has its own process group, because the system sends SIGHUP to a group with a paused
@@ -153,7 +170,7 @@ impl Cluster {
 
     /// If a server has ended by itself, returns its number and the reason.
     pub(crate) fn ended(&mut self) -> Option<(usize, String)> {
-        for server in 0..SERVERS {
+        for server in self.servers() {
             let process = self.members[server].process.as_mut();
             if let Some(Ok(Some(status))) = process.map(Child::try_wait) {
                 self.members[server].process = None;
@@ -206,8 +223,13 @@ impl Cluster {
         self.send_partition(server);
     }
 
+    /// Blocks all messages between a server and all others.
+    pub(crate) fn isolate(&mut self, server: usize) {
+        self.cut(server, &Vec::from_iter(self.servers().filter(|other| *other != server)));
+    }
+
     pub(crate) fn heal(&mut self) {
-        for server in 0..SERVERS {
+        for server in self.servers() {
             self.members[server].cut.clear();
             self.send_partition(server);
         }
@@ -234,15 +256,33 @@ impl Cluster {
 
     /// The status of a server, or `None` if it does not answer.
     pub(crate) fn info(&self, server: usize) -> Option<Info> {
-        let port = self.is_ready(server).then_some(self.members[server].port)?;
-        let text = Client::connect(port).and_then(|mut client| client.ask("INFO raft")).ok()?;
+        let text = self.ask(server, "INFO raft").ok()?;
         let pairs = text.lines().filter_map(|line| line.split_once(':'));
         Some(pairs.filter_map(|(name, value)| Some((name.to_owned(), value.parse().ok()?))).collect())
+    }
+
+    /// Where the shards are, or `None` if the store has none or their manager does not answer.
+    pub(crate) fn shards(&self) -> Option<ShardState> {
+        let text = self.layout.lab.is_sharded().then(|| self.ask(MANAGER, "INFO shards"))?;
+        ShardState::from_fields(&text.ok()?)
+    }
+
+    /// Begins a join or a leave. The error says why that is impossible.
+    pub(crate) fn change(&self, change: Change) -> Result<(), String> {
+        let answer = self.ask(MANAGER, &format!("GROUP {}", change.words(' ')));
+        answer.map(drop).map_err(|why| why.to_string().trim_start_matches('-').trim_end().to_owned())
+    }
+
+    fn ask(&self, server: usize, request: &str) -> io::Result<String> {
+        if !self.is_ready(server) {
+            return Err(io::Error::other(format!("{} does not run", self.layout.name(server))));
+        }
+        Client::connect(self.members[server].port)?.ask(request)
     }
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        (0..SERVERS).for_each(|server| self.kill(server));
+        self.servers().for_each(|server| self.kill(server));
     }
 }

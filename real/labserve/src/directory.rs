@@ -5,6 +5,9 @@ use std::io;
 use std::path::{self, Path, PathBuf};
 
 use crate::disk::files::{JOURNAL, lock, sync_directory};
+use crate::disk::format::Contents;
+use crate::disk::identity::check_lab;
+use crate::layout::Lab;
 
 /// The default directory. It is outside `target`, which `cargo clean` deletes.
 const DEFAULT: &str = "lab-data";
@@ -36,8 +39,20 @@ pub(crate) fn journals(directory: &Path) -> Vec<PathBuf> {
     inside.chain([directory.to_owned()]).filter(|server| server.join(JOURNAL).is_file()).collect()
 }
 
+/// Returns an error if `directory` has the data of another lab's store. Each server checks its own journal too, but
+/// by then the further servers of a larger store would have created theirs.
+pub(crate) fn check_store(directory: &Path, lab: Lab) -> io::Result<()> {
+    // A journal that cannot be read is left to its server, which explains the damage.
+    let read = |server: &PathBuf| Contents::read(&fs::read(server.join(JOURNAL)).ok()?).ok();
+    let Some(contents) = journals(directory).iter().find_map(read) else { return Ok(()) };
+    check_lab(contents.identity.as_ref(), lab).map_err(|why| io::Error::other(format!("it {why}")))
+}
+
 /// The default directory, and a note for the user. Moves the data of an earlier release there.
-pub(crate) fn default() -> io::Result<(PathBuf, Option<String>)> {
+pub(crate) fn default(lab: Lab) -> io::Result<(PathBuf, Option<String>)> {
+    if lab != Lab::Lab3 {
+        return Ok((path::absolute(format!("{DEFAULT}-{lab}"))?, None));
+    }
     let (old, new) = (path::absolute(IN_TARGET)?, path::absolute(DEFAULT)?);
     let (from, to) = (old.display().to_string(), new.display().to_string());
     let servers = journals(&old);

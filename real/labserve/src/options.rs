@@ -48,7 +48,7 @@ pub(crate) struct Args {
     /// Set by a process that starts this one and controls it through standard input
     #[arg(long, hide = true)]
     pub(crate) supervised: bool,
-    /// Set by the supervisor of three servers, whose replacements also discard an intact journal
+    /// Set by the supervisor of a store, whose replacements also discard an intact journal
     #[arg(long, hide = true)]
     pub(crate) discard: bool,
     /// Set by a server that wants to know whether its store fits into a snapshot

@@ -3,20 +3,18 @@
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
 
-/// The size of a cluster on one machine.
-pub(crate) const SERVERS: usize = 3;
 /// One port for each server.
-pub(crate) type Ports = [u16; SERVERS];
+pub(crate) type Ports = Vec<u16>;
 
 /// The port of Redis, which its clients try first.
 const REDIS_PORT: u16 = 6379;
 /// From here up to 32,000, most machines have no services, and no system uses these ports for outgoing
 /// connections. So the port of a killed server stays free for its restart.
 const FIRST_OWN_PORT: u16 = 20_000;
-const BLOCKS: u32 = 1500;
+const OWN_PORTS: usize = 12_000;
 
-fn from(first: u16) -> Ports {
-    std::array::from_fn(|server| first + server as u16)
+fn from(first: u16, servers: usize) -> Ports {
+    (first..=u16::MAX).take(servers).collect()
 }
 
 /// A client of `localhost` may try IPv6 first, and would find another program there.
@@ -35,16 +33,21 @@ fn first_free(mut candidates: impl Iterator<Item = Ports>) -> io::Result<Ports> 
 
 /// The ports for clients, and a note if they are not the usual ones. Returns an error if the user has chosen
 /// a port that is taken.
-pub(crate) fn for_clients(chosen: Option<u16>) -> io::Result<(Ports, Option<String>)> {
-    let Some(ports) = chosen.map(from) else {
-        let ports = first_free((REDIS_PORT..).step_by(10).take(100).map(from))?;
+pub(crate) fn for_clients(chosen: Option<u16>, servers: usize) -> io::Result<(Ports, Option<String>)> {
+    let Some(ports) = chosen.map(|first| from(first, servers)) else {
+        let ports = first_free((REDIS_PORT..).step_by(10).take(100).map(|first| from(first, servers)))?;
         let note = format!(
-            "note: another program has port {REDIS_PORT} or one of the next two; ours begin at {}",
+            "note: another program has port {REDIS_PORT} or one of the next {}; ours begin at {}",
+            servers - 1,
             ports[0]
         );
-        return Ok((ports, (ports[0] != REDIS_PORT).then_some(note)));
+        let note = (ports[0] != REDIS_PORT).then_some(note);
+        return Ok((ports, note));
     };
-    for port in ports {
+    if ports.len() < servers {
+        return Err(io::Error::other(format!("this store needs {servers} ports: choose a lower --port")));
+    }
+    for &port in &ports {
         check(port).map_err(|error| {
             io::Error::other(format!(
                 "cannot listen at port {port}: {error}; choose another --port, or leave it out"
@@ -56,9 +59,11 @@ pub(crate) fn for_clients(chosen: Option<u16>) -> io::Result<(Ports, Option<Stri
 
 /// Ports that no user needs to know, other than those in `except`. Processes begin their search at different
 /// places, so that clusters that start at the same time do not choose the same ones.
-pub(crate) fn any(except: &[u16]) -> io::Result<Ports> {
-    let blocks =
-        (0..BLOCKS).map(|block| FIRST_OWN_PORT + ((std::process::id() % BLOCKS + block) % BLOCKS) as u16 * 8);
-    let candidates = blocks.flat_map(|first| [from(first), from(first + 4)]);
+pub(crate) fn any(servers: usize, except: &[u16]) -> io::Result<Ports> {
+    // A block has room for two sets of ports, because a torture takes those for its clients from here too.
+    let half = servers.next_power_of_two();
+    let (blocks, process) = (OWN_PORTS / (2 * half), std::process::id() as usize);
+    let halves = (0..2 * blocks).map(|step| (2 * (process % blocks) + step) % (2 * blocks));
+    let candidates = halves.map(|place| from(FIRST_OWN_PORT + (place * half) as u16, servers));
     first_free(candidates.filter(|ports| !ports.iter().any(|port| except.contains(port))))
 }

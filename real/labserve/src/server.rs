@@ -1,4 +1,4 @@
-//! One server: the student's [`KvServer`](kvraft::KvServer) with a real disk, real peers and clients of Redis.
+//! One server: the student's code with a real disk, real peers and clients of Redis.
 
 use std::fmt::Display;
 use std::io::{self, BufRead as _, Write as _};
@@ -9,87 +9,90 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use kvraft::KvService as _;
 use labchannel::Secret;
 use labnode::Persister;
-use labrpc::{LocalServer, Network, NetworkOptions, Server, Spawn};
-use raft::{RaftClient, RaftService as _};
+use labrpc::{Network, NetworkOptions};
 
+use crate::adapter::Adapter;
 use crate::directory;
-use crate::disk::identity::{GENERATIONS, Owner};
+use crate::disk::identity::Owner;
 use crate::disk::renewal::{self, Renewal};
 use crate::disk::{Disk, SAFE_REPAIR};
+use crate::job::Connector;
+use crate::layout::{Layout, REPLICAS, Role};
 use crate::limits::Limits;
 use crate::options::Args;
 use crate::peers::Peers;
 use crate::redis::frontend::Frontend;
 use crate::redis::info::Status;
 use crate::replacement::{self, contract, newcomer};
+use crate::sharding::manager::Manager;
 use crate::store::Store;
-use crate::store::capacity::{Capacity, CapacityService as _, snapshot_threshold, stored_bytes};
-use crate::store::job::Connector;
+use crate::store::capacity::{snapshot_threshold, stored_bytes};
 use crate::threads::{FAILED, Node, fail, spawn};
+use crate::wiring::Wiring;
 
-/// Runs server `me` until the process ends. Returns an error if the server cannot start.
-pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> io::Result<()> {
-    let servers = args.peers.len();
-    let limits = Limits::of_process(servers)?;
-    let ports = || io::Result::Ok((listen(&args.own_address(me)?)?, listen(&args.redis)?));
-    let owner = Owner { me, servers, cluster: secret.fingerprint(), adopts: args.adopt };
+/// Runs the server with the number `me` until the process ends. Returns an error if the server cannot start.
+pub(crate) fn run(
+    adapter: Adapter,
+    me: usize,
+    secret: Secret,
+    directory: &Path,
+    args: &Args,
+) -> io::Result<()> {
+    let (address, layout) = (args.own_address(me)?, layout_of(adapter, args)?);
+    let limits = Limits::of_process(args.peers.len())?;
+    let ports = || io::Result::Ok((listen(&address)?, listen(&args.redis)?));
+    let replicas = layout.replicas_of(me);
+    let owner = Owner {
+        lab: adapter.lab,
+        me: me - replicas.start,
+        servers: replicas.len(),
+        // The groups of a store share its secret, but must not use each other's journals.
+        cluster: secret.fingerprint() ^ replicas.start as u64,
+        adopts: args.adopt,
+    };
     if args.replace || renewal::is_unfinished(directory) {
         // Check that the ports are free, but close them during the renewal, so that no caller waits for an answer.
         drop(ports()?);
-        renew_disk(directory, owner, &secret, args)
+        renew_disk(adapter, directory, owner, &secret, args)
             .map_err(|error| io::Error::other(format!("cannot replace server {me}: {error}")))?;
     }
     let (for_peers, for_clients) = ports()?;
-    let (disk, persister) = open_disk(directory, owner)?;
+    let (disk, persister) = open_disk(adapter, directory, owner)?;
     report_errors(directory, stored_bytes(&persister) > 0);
     report_slow_syncs(disk.clone())?;
 
-    let peers = Arc::new(Peers::new(&args.peers, me, secret, disk, args.supervised));
+    let peers = Arc::new(Peers::new(&args.peers, &layout, me, secret, disk, args.supervised));
     let latency = Duration::ZERO..=Duration::ZERO;
     let network = Arc::new(Network::new(NetworkOptions { latency, ..NetworkOptions::default() }));
     let threads = Node::new()?;
-    let node: Arc<dyn Spawn> = Arc::new(threads.clone());
-    add_proxies(&network, &peers, &node)?;
-    let client = |id| {
-        let client = network.client("here", &raft_name(id), Arc::clone(&node));
-        network.enable(&client, true);
-        RaftClient::new(client)
-    };
+    let connector = Connector::new(Arc::clone(&network), threads.clone(), adapter, layout.clone(), me);
     let threshold = snapshot_threshold(&persister, args.max_log);
-    let kv = contract::start_service(servers, peers.id, client, persister.clone(), threshold);
+    let wiring =
+        Wiring { me, layout, network, node: Arc::new(threads), peers, persister, connector, threshold };
+    wiring.add_proxies()?;
+    let started = wiring.start_service();
+    let execute = wiring.add_own_server(started.as_ref())?;
 
-    let connector = Connector::new(Arc::clone(&network), threads, me, servers);
-    let capacity = Capacity {
-        raft: kv.raft(),
-        persister: persister.clone(),
-        peers: Arc::clone(&peers),
-        connector: connector.clone(),
-        threshold,
-        gauge: Arc::default(),
-    };
-    let server = |name: &str| {
-        let mut server = Server::new(name, Arc::clone(&node));
-        server.add(kv.raft().into_service());
-        server.add(kv.clone().into_service());
-        server.add(capacity.clone().into_service());
-        server
-    };
-    network.add_server(server(&me.to_string()));
-    network.add_server(server(&raft_name(peers.id)));
-    let reception = replacement::start(kv.raft(), Arc::clone(&peers), connector.clone())?;
-    peers.serve(for_peers, LocalServer::new(server(&me.to_string())), reception)?;
-
+    let Wiring { layout, peers, persister, connector, .. } = wiring;
+    let raft = started.and_then(|started| started.raft);
+    peers.serve(
+        for_peers,
+        execute,
+        replacement::start(raft.clone(), Arc::clone(&peers), connector.clone())?,
+    )?;
+    let sharding = adapter.sharding.filter(|_| layout.role(me) == Role::Manager);
+    let manager = sharding.map(|sharding| Manager::start(sharding, connector.servers(), persister.clone()));
     let store = Store::start(Arc::clone(&peers), persister.clone(), connector, limits)?;
-    let port = for_clients.local_addr()?.port();
     let status = Status {
+        adapter,
         me,
-        servers,
-        port,
+        servers: replicas.len(),
+        port: for_clients.local_addr()?.port(),
         started: Instant::now(),
-        raft: kv.raft(),
+        raft,
+        manager: manager.transpose()?,
         persister,
         disk: peers.disk.clone(),
     };
@@ -100,20 +103,13 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     frontend.run()
 }
 
-/// The name by which Raft calls a server. It changes when the server is replaced. Clerks use the position instead.
-fn raft_name(id: usize) -> String {
-    format!("raft-{id}")
-}
-
-fn add_proxies(network: &Network, peers: &Arc<Peers>, node: &Arc<dyn Spawn>) -> io::Result<()> {
-    for peer in (0..peers.servers()).filter(|&peer| peer != peers.me) {
-        peers.connect(peer)?;
-        network.add_server(peers.proxy(&peer.to_string(), peer, None, Arc::clone(node)));
-        for id in (peer..).step_by(peers.servers()).take(GENERATIONS) {
-            network.add_server(peers.proxy(&raft_name(id), peer, Some(id), Arc::clone(node)));
-        }
+fn layout_of(adapter: Adapter, args: &Args) -> io::Result<Layout> {
+    let is_sharded = adapter.lab.is_sharded();
+    let layout = Layout::new(adapter.lab, if is_sharded { REPLICAS } else { args.peers.len() });
+    if is_sharded && !(args.supervised && layout.servers().len() == args.peers.len()) {
+        return Err(io::Error::other("a sharded store runs on one machine: leave out --peers"));
     }
-    Ok(())
+    Ok(layout)
 }
 
 fn listen(address: &str) -> io::Result<TcpListener> {
@@ -130,8 +126,14 @@ fn unusable(directory: &Path, error: impl Display) -> io::Error {
 }
 
 /// Gives the directory a journal with a new id, which the other servers grant.
-fn renew_disk(directory: &Path, owner: Owner, secret: &Secret, args: &Args) -> io::Result<()> {
-    contract::check(owner.servers)?;
+fn renew_disk(
+    adapter: Adapter,
+    directory: &Path,
+    owner: Owner,
+    secret: &Secret,
+    args: &Args,
+) -> io::Result<()> {
+    contract::check(adapter, owner.servers)?;
     newcomer::check_vacant(owner.me, secret, args)?;
     if !args.replace {
         labchannel::complain!("note: continuing the replacement that has begun in {}", directory.display());
@@ -142,7 +144,7 @@ fn renew_disk(directory: &Path, owner: Owner, secret: &Secret, args: &Args) -> i
     renewal.finish(journals).map_err(|error| unusable(directory, error))
 }
 
-fn open_disk(directory: &Path, owner: Owner) -> io::Result<(Disk, Persister)> {
+fn open_disk(adapter: Adapter, directory: &Path, owner: Owner) -> io::Result<(Disk, Persister)> {
     let place = directory.display().to_string();
     directory::create(directory).map_err(|error| unusable(directory, error))?;
     let failed = move |error: io::Error| match error.kind() {
@@ -157,7 +159,7 @@ fn open_disk(directory: &Path, owner: Owner) -> io::Result<(Disk, Persister)> {
         Disk::open(directory, owner, failed).map_err(|error| unusable(directory, error))?;
     if disk.journals().iter().any(|label| label.generation > 0) {
         // After a replacement, a Raft that cannot change its members would count the wrong votes.
-        contract::check(owner.servers).map_err(|why| {
+        contract::check(adapter, owner.servers).map_err(|why| {
             unusable(directory, format_args!("its cluster has replaced a server, and {why}"))
         })?;
     }
@@ -233,8 +235,7 @@ fn follow_supervisor(peers: Arc<Peers>) -> io::Result<()> {
                 peers.disk.delay_syncs(Duration::from_millis(ms));
                 continue;
             }
-            let named: Vec<&str> = line.split_whitespace().collect();
-            (0..peers.servers()).for_each(|peer| peers.cut(peer, named.contains(&&*peer.to_string())));
+            peers.cut(|server| line.split_whitespace().any(|named| named == server.to_string()));
         }
         process::exit(0);
     })?;

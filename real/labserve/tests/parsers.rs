@@ -69,7 +69,7 @@ fn malformed_requests_get_the_errors_of_redis() {
 /// A journal without reserved space, the position of its last frame, and its contents.
 fn frames(random: &mut StdRng, is_marked: bool) -> (Vec<u8>, usize, Contents) {
     let journals = [0, 5, 6].map(|number| Label { generation: random.random_range(0..2), number }).into();
-    let identity = Identity { me: 1, cluster: random.random(), journals };
+    let identity = Identity { lab: labserve::Lab::Lab3, me: 1, cluster: random.random(), journals };
     let (mut changes, mut frames, mut state, mut last) = (Vec::new(), Vec::new(), Vec::new(), 0);
     journal::add(&mut changes, Kind::Identity, &identity.to_bytes());
     for _ in 0..random.random_range(1..4) {

@@ -24,7 +24,9 @@ pub fn read(root: &Path) -> Result<Files, Box<dyn Error>> {
 /// The files that git knows, and any new ones in `docs`.
 fn repository(root: &Path) -> Result<Files, Box<dyn Error>> {
     let mut paths = Vec::from_iter(lab::sources::names(root)?.iter().map(|name| root.join(name)));
-    paths.extend(["md", "html", "png", "toml"].into_iter().flat_map(|kind| files(&root.join("docs"), kind)));
+    paths.extend(
+        ["md", "html", "png", "svg", "toml"].into_iter().flat_map(|kind| files(&root.join("docs"), kind)),
+    );
     let mut all = Files::new();
     for path in paths {
         all.insert(path.strip_prefix(root)?.display().to_string(), fs::read(&path)?.into());

@@ -7,6 +7,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::layout::Lab;
+
 /// The placeholder for a peer's journal number until this server has learnt it.
 pub(crate) const NOT_MET: u64 = 0;
 /// The number of generations of each server. Raft must know all possible ids from its start, and may have a
@@ -14,6 +16,8 @@ pub(crate) const NOT_MET: u64 = 0;
 pub(crate) const GENERATIONS: usize = 8;
 /// Set in the first word of an identity that has generations. It has none until a server is replaced.
 const HAS_GENERATIONS: u64 = 1 << 63;
+/// The position of the byte with the lab in that word. The server's position is below it.
+const LAB_SHIFT: u32 = 48;
 
 /// Tells one journal of a server from another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +52,7 @@ pub(crate) fn new_number() -> u64 {
 /// The owner of a journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
+    pub lab: Lab,
     /// The server's position in the list of peers.
     pub me: usize,
     /// A fingerprint of the cluster's secret.
@@ -59,6 +64,7 @@ pub struct Identity {
 /// The server that wants to use a journal.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Owner {
+    pub(crate) lab: Lab,
     pub(crate) me: usize,
     pub(crate) servers: usize,
     pub(crate) cluster: u64,
@@ -69,6 +75,8 @@ pub(crate) struct Owner {
 /// Why a journal is not this server's.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Foreign {
+    #[error("belongs to the store of lab {0}, not to that of lab {1}: choose another --directory")]
+    Lab(Lab, Lab),
     #[error("belongs to a cluster of {0} servers, not of {1}: give the same --peers as at its first start")]
     Size(usize, usize),
     #[error("belongs to server {0}, not to server {1}: give each server its own directory")]
@@ -80,11 +88,18 @@ pub(crate) enum Foreign {
     Cluster,
 }
 
+/// Returns an error if an existing journal is from another lab's store. Only lab 3 has written journals of format 1,
+/// which have no identity.
+pub(crate) fn check_lab(found: Option<&Identity>, lab: Lab) -> Result<(), Foreign> {
+    let found = found.map_or(Lab::Lab3, |identity| identity.lab);
+    if found == lab { Ok(()) } else { Err(Foreign::Lab(found, lab)) }
+}
+
 impl Owner {
     /// The identity with which this server continues a journal. `found` is `None` if the journal is new or
     /// has format 1.
     pub(crate) fn claim(self, found: Option<Identity>) -> Result<Identity, Foreign> {
-        let Owner { me, servers, cluster, adopts } = self;
+        let Owner { lab, me, servers, cluster, adopts } = self;
         let mut journals = match found {
             None => vec![Label::default(); servers],
             Some(found) if found.journals.len() != servers => {
@@ -97,13 +112,13 @@ impl Owner {
         if journals[me].number == NOT_MET {
             journals[me].number = new_number();
         }
-        Ok(Identity { me, cluster, journals })
+        Ok(Identity { lab, me, cluster, journals })
     }
 }
 
 impl Identity {
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut words = vec![self.me as u64, self.cluster];
+        let mut words = vec![(self.lab as u64) << LAB_SHIFT | self.me as u64, self.cluster];
         words.extend(self.journals.iter().map(|label| label.number));
         if self.journals.iter().any(|label| label.generation > 0) {
             words[0] |= HAS_GENERATIONS;
@@ -123,6 +138,7 @@ impl Identity {
             Some(Label { generation, number: rest[server] })
         };
         let journals = (0..servers).map(label).collect::<Option<_>>()?;
-        Some(Identity { me: below(me & !HAS_GENERATIONS, servers)?, cluster: *cluster, journals })
+        let lab = Lab::ALL.into_iter().find(|lab| *lab as u64 == (me & !HAS_GENERATIONS) >> LAB_SHIFT)?;
+        Some(Identity { lab, me: below(me % (1 << LAB_SHIFT), servers)?, cluster: *cluster, journals })
     }
 }

@@ -24,7 +24,7 @@ use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use files::{Directory, JOURNAL, JournalFile};
 use format::{Contents, FormatError, Kind, add};
-use identity::{Foreign, Identity, Label, NOT_MET, Owner};
+use identity::{Foreign, Identity, Label, NOT_MET, Owner, check_lab};
 use writer::Writer;
 
 /// The journal is replaced only if it has more outdated bytes than this.
@@ -124,7 +124,7 @@ impl Disk {
         let file = Directory::open(directory)?.ok_or(DiskError::InUse)?;
         let contents = match file.read()?.map(|journal| Contents::read(&journal)) {
             None => Contents::default(),
-            Some(Ok(contents)) => contents,
+            Some(Ok(contents)) => check_lab(contents.identity.as_ref(), owner.lab).map(|()| contents)?,
             Some(Err(FormatError::Newer)) => return Err(DiskError::Newer),
             Some(Err(damage)) => return Err(DiskError::Damaged(damage)),
         };
@@ -356,8 +356,9 @@ mod tests {
 
     use super::format::SECTOR_BYTES;
     use super::*;
+    use crate::layout::Lab;
 
-    const OWNER: Owner = Owner { me: 1, servers: 3, cluster: 7, adopts: false };
+    const OWNER: Owner = Owner { lab: Lab::Lab3, me: 1, servers: 3, cluster: 7, adopts: false };
 
     /// A file for a test that cuts the power during every operation. It passes the journals that could remain
     /// to `judge`.
@@ -451,6 +452,7 @@ mod tests {
         for (owner, why) in [
             (Owner { me: 2, ..OWNER }, Foreign::Server(1, 2)),
             (Owner { cluster: 8, ..OWNER }, Foreign::Cluster),
+            (Owner { lab: Lab::Kv4, adopts: true, ..OWNER }, Foreign::Lab(Lab::Lab3, Lab::Kv4)),
             (Owner { me: 0, servers: 1, adopts: true, ..OWNER }, Foreign::Size(3, 1)),
         ] {
             assert!(matches!(open(&journal, owner), Err(DiskError::Foreign(found)) if found == why));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::files::{Directory, JOURNAL, sync_directory};
 use super::format::{Contents, FormatError};
-use super::identity::{Identity, Label, Owner};
+use super::identity::{Identity, Label, Owner, check_lab};
 use super::{Disk, DiskError};
 
 /// This file marks a directory that waits for its new journal. Without it, a start after an interruption
@@ -47,18 +47,21 @@ impl Renewal {
             None => mark(directory).map(|()| None)?,
             Some(Err(FormatError::Newer)) => return Err(DiskError::Newer),
             Some(Err(_)) => None,
-            Some(Ok(contents)) => Some(owner.claim(contents.identity)?.journals[owner.me]),
+            Some(Ok(contents)) => {
+                check_lab(contents.identity.as_ref(), owner.lab)?;
+                Some(owner.claim(contents.identity)?.journals[owner.me])
+            }
         };
         Ok(Renewal { file, path: directory.to_owned(), owner, found })
     }
 
     /// Writes a journal without data, which remembers `journals`.
     pub(crate) fn finish(self, journals: Vec<Label>) -> io::Result<()> {
-        let Renewal { file, path, owner: Owner { me, cluster, .. }, .. } = self;
+        let Renewal { file, path, owner: Owner { lab, me, cluster, .. }, .. } = self;
         if path.join(JOURNAL).exists() {
             mark(&path)?;
             fs::rename(path.join(JOURNAL), path.join(OLD_JOURNAL))?;
         }
-        Disk::new(file, Identity { me, cluster, journals }, [&[], &[]], drop).map(drop)
+        Disk::new(file, Identity { lab, me, cluster, journals }, [&[], &[]], drop).map(drop)
     }
 }

@@ -1,9 +1,13 @@
 //! [`Peers`]: the other servers of a cluster, over TCP.
 //!
 //! The student's code uses only `labrpc`'s clients. For each other server, a proxy in this process receives the calls
-//! and sends them to that server, where a [`LocalServer`] executes them. Each server opens its own connections to each
+//! and sends them to that server, where a `LocalServer` executes them. Each server opens its own connections to each
 //! other one for its calls, and the answers use the same connection. Snapshots have a separate connection: a follower
 //! whose heartbeats waited behind a snapshot would start an election, and then reject the snapshot for its old term.
+//!
+//! A sharded store has several Raft clusters. In this module, a *position* counts from the first server of our own
+//! cluster, so that the positions of our own servers are those of Raft, and the other clusters follow. Greetings and
+//! names have a server's *number* in the whole store. Without shards, the two are the same.
 
 mod queue;
 
@@ -11,6 +15,7 @@ use std::borrow::Cow;
 use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::{Shutdown, TcpListener, TcpStream};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
@@ -20,7 +25,7 @@ use labchannel::channel::{self, IDLE, MAX_MESSAGE_BYTES, Receiver, Sender};
 use labchannel::greeting::{Ends, Keys};
 use labchannel::{Listener, Secret};
 use labcodec::Limits;
-use labrpc::{LocalServer, RawCall, RpcError, Server, Spawn};
+use labrpc::{RpcError, Server, Spawn};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -28,10 +33,12 @@ use serde_bytes::{ByteBuf, Bytes};
 
 use crate::disk::identity::{Label, ids};
 use crate::disk::{Disk, SAFE_REPAIR};
+use crate::job::{ForwardedCall, is_too_large};
+use crate::layout::{Lab, Layout};
 use crate::threads::{fail, spawn};
 use queue::{Batch, Queue};
 
-const LIMITS: Limits = Limits::new().max_bytes(MAX_MESSAGE_BYTES);
+pub(crate) const LIMITS: Limits = Limits::new().max_bytes(MAX_MESSAGE_BYTES);
 /// The names that this program knows from the labs' contract.
 const RAFT: &str = "raft";
 const APPEND_ENTRIES: &str = "append_entries";
@@ -59,6 +66,10 @@ enum Hello {
     Newcomer(ByteBuf),
 }
 
+/// Executes a call, given its service, method and arguments. Does not block.
+pub(crate) type Execute = dyn Fn(&str, &str, Vec<u8>, Respond) + Send + Sync;
+pub(crate) type Respond = Box<dyn FnOnce(labrpc::Result<Vec<u8>>) + Send>;
+
 /// Answers the request of a newcomer, whose position it gets too. May block.
 pub(crate) type Reception = dyn Fn(usize, &[u8]) -> io::Result<Vec<u8>> + Send + Sync;
 
@@ -74,6 +85,8 @@ enum Message<'a> {
     },
     /// `None` if the handler gave no answer.
     Reply { id: u64, reply: Option<ByteBuf> },
+    /// The handler has refused the call as too large. Only a sharded store sends this.
+    TooLarge { id: u64 },
 }
 
 /// The connections of this server to the others.
@@ -83,6 +96,10 @@ pub(crate) struct Peers {
     pub(crate) id: usize,
     pub(crate) disk: Disk,
     secret: Secret,
+    lab: Lab,
+    /// The numbers of the servers in our own cluster.
+    replicas: Range<usize>,
+    /// All servers of the store, by their positions.
     peers: Vec<Peer>,
     /// The number of writes when this server sent the latest AppendEntries that a follower has answered.
     answered: AtomicU64,
@@ -108,31 +125,58 @@ struct Peer {
 struct Link {
     queue: Queue,
     /// Calls without an answer by their id, each with the number of writes before it.
-    waiting: Mutex<HashMap<u64, (RawCall, u64)>>,
+    waiting: Mutex<HashMap<u64, (ForwardedCall, u64)>>,
     is_connected: AtomicBool,
 }
 
 impl Peers {
+    /// The connections of the server with this `number`.
     pub(crate) fn new(
         addresses: &[String],
-        me: usize,
+        layout: &Layout,
+        number: usize,
         secret: Secret,
         disk: Disk,
         supervised: bool,
     ) -> Peers {
-        let peers =
+        let (lab, replicas) = (layout.lab, layout.replicas_of(number));
+        let mut peers: Vec<_> =
             addresses.iter().map(|address| Peer { address: address.clone(), ..Peer::default() }).collect();
+        peers.rotate_left(replicas.start);
+        let me = number - replicas.start;
         let (id, answered, next_call) = (ids(&disk.journals())[me], AtomicU64::new(0), AtomicU64::new(0));
-        Peers { me, id, disk, secret, peers, answered, next_call, reports_silence: !supervised }
+        Peers {
+            me,
+            id,
+            disk,
+            secret,
+            lab,
+            replicas,
+            peers,
+            answered,
+            next_call,
+            reports_silence: !supervised,
+        }
     }
 
-    /// The number of servers, including this one.
+    /// The number of servers in our own cluster, including this one.
     pub(crate) fn servers(&self) -> usize {
-        self.peers.len()
+        self.replicas.len()
     }
 
-    pub(crate) fn cut(&self, peer: usize, yes: bool) {
-        self.peers[peer].is_cut.store(yes, Ordering::Relaxed);
+    pub(crate) fn position(&self, number: usize) -> usize {
+        (number + self.peers.len() - self.replicas.start) % self.peers.len()
+    }
+
+    fn number(&self, position: usize) -> usize {
+        (position + self.replicas.start) % self.peers.len()
+    }
+
+    /// Blocks the messages to and from the servers whose numbers `is_cut` accepts, and no others.
+    pub(crate) fn cut(&self, is_cut: impl Fn(usize) -> bool) {
+        for (position, peer) in self.peers.iter().enumerate() {
+            peer.is_cut.store(is_cut(self.number(position)), Ordering::Relaxed);
+        }
     }
 
     fn is_cut(&self, peer: usize) -> bool {
@@ -158,7 +202,8 @@ impl Peers {
 
     /// Starts the threads that connect to server `peer`.
     pub(crate) fn connect(self: &Arc<Self>, peer: usize) -> io::Result<()> {
-        for link in [&self.peers[peer].calls, &self.peers[peer].snapshots] {
+        let Peer { calls, snapshots, .. } = &self.peers[peer];
+        for link in [calls].into_iter().chain((peer < self.servers()).then_some(snapshots)) {
             let (peers, link) = (Arc::clone(self), Arc::clone(link));
             spawn("calls", move || peers.keep_connected(peer, &link))?;
         }
@@ -181,19 +226,22 @@ impl Peers {
             // In general, a call of Raft waits for all earlier writes. But "the leader can write to its disk
             // in parallel with replicating to the followers" (Ongaro's thesis, section 10.2.1). So
             // AppendEntries waits only for committed entries. Those from before the election are on the disk,
-            // because RequestVote has waited for them. A clerk's call does not depend on this server's disk.
+            // because RequestVote has waited for them. A clerk's call in lab 3 does not depend on this server's
+            // disk. In the other labs, a call may contain a shard or a version that this server has just committed.
             let after = match (service, method) {
                 (RAFT, APPEND_ENTRIES) => peers.committed(),
                 (RAFT, _) => written,
-                _ => 0,
+                _ if peers.lab == Lab::Lab3 => 0,
+                _ => peers.committed(),
             };
             let (id, args) =
                 (peers.next_call.fetch_add(1, Ordering::Relaxed), Cow::Borrowed(Bytes::new(call.args())));
             let bytes =
                 encode(&Message::Call { id, to, service: service.into(), method: method.into(), args });
             let Peer { calls, snapshots, .. } = &peers.peers[peer];
-            let Link { queue, waiting, .. } = &**if method == INSTALL_SNAPSHOT { snapshots } else { calls };
-            waiting.lock().insert(id, (call, written));
+            let is_snapshot = (service, method) == (RAFT, INSTALL_SNAPSHOT);
+            let Link { queue, waiting, .. } = &**if is_snapshot { snapshots } else { calls };
+            waiting.lock().insert(id, (ForwardedCall::new(call), written));
             if !peers.send(peer, queue, service, Batch { bytes, after }) {
                 let _lost = waiting.lock().remove(&id);
             }
@@ -214,6 +262,7 @@ impl Peers {
     fn keep_connected(self: &Arc<Self>, peer: usize, link: &Arc<Link>) {
         let Peer { address, calls, .. } = &self.peers[peer];
         let (mut reported, mut reached) = (String::new(), Instant::now());
+        let (me, other) = (self.number(self.me), self.number(peer));
         loop {
             let complaint = match self.call(peer, link) {
                 Ok(()) => {
@@ -222,11 +271,10 @@ impl Peers {
                     None
                 }
                 Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Some(format!(
-                    "warning: server {} cannot work with server {peer} at {address}: {error}",
-                    self.me
+                    "warning: server {me} cannot work with server {other} at {address}: {error}"
                 )),
                 Err(error) => (self.reports_silence && reached.elapsed() > REPORT_AFTER).then(|| {
-                    format!("note: cannot reach server {peer} at {address}, and will keep trying: {error}")
+                    format!("note: cannot reach server {other} at {address}, and will keep trying: {error}")
                 }),
             };
             // Both links fail alike, so one of them reports it.
@@ -243,7 +291,7 @@ impl Peers {
                 link.queue.clear();
                 std::mem::take(&mut *waiting)
             };
-            failed.into_values().for_each(|(call, _)| call.answer(Err(RpcError::Stopped)));
+            failed.into_values().for_each(|(forwarded, _)| forwarded.call.answer(Err(RpcError::Stopped)));
         }
     }
 
@@ -252,7 +300,7 @@ impl Peers {
         if self.is_cut(peer) {
             return Ok(());
         }
-        let ends = Ends { from: self.me, to: peer, servers: self.servers() };
+        let ends = Ends { from: self.number(self.me), to: self.number(peer), servers: self.peers.len() };
         let (mut sender, mut receiver) = channel::connect(&self.peers[peer].address, &self.secret, ends)?;
         sender.send(&encode(&Hello::Journals(self.disk.journals())))?;
         self.compare_journals(peer, &receive_journals(&mut receiver)?)?;
@@ -271,6 +319,10 @@ impl Peers {
     /// Checks that this server and `peer` remember the same journal for every server, or that one of them knows a
     /// later generation. Returns the peer's own. Ends this server if its journal is the wrong one.
     fn compare_journals(&self, peer: usize, theirs: &[Label]) -> io::Result<Label> {
+        if peer >= self.servers() {
+            // The servers of that cluster check each other.
+            return Ok(Label::default());
+        }
         let (me, ours) = (self.me, self.disk.journals());
         if theirs.len() != ours.len() {
             return Err(channel::refused("it has another number of servers"));
@@ -284,6 +336,7 @@ impl Peers {
             } else {
                 ("this one is new, or one of the two is from another cluster", SAFE_REPAIR)
             };
+            let (peer, me) = (self.number(peer), self.number(me));
             fail(format_args!("server {peer} remembers another journal for server {me}: {why}. {advice}"));
         }
         if !are_we_known || !theirs[peer].continues(ours[peer]) {
@@ -291,6 +344,7 @@ impl Peers {
         }
         let differ = |(ours, theirs): (&Label, &Label)| !ours.continues(*theirs) && !theirs.continues(*ours);
         if let Some(third) = ours.iter().zip(theirs).position(differ) {
+            let third = self.number(third);
             return Err(channel::refused(format_args!(
                 "the two have worked with different journals of server {third}, so each may have acknowledged writes \
                  that the other lacks. See \"Replace a journal\" in real/labserve/README.md"
@@ -303,9 +357,17 @@ impl Peers {
     fn receive_replies(&self, link: &Link, mut receiver: Receiver) {
         while let Ok(messages) = receiver.receive() {
             for message in LIMITS.decode_stream(&messages) {
-                let Ok(Message::Reply { id, reply }) = message else { return };
+                let (id, reply) = match message {
+                    Ok(Message::Reply { id, reply }) => (id, reply),
+                    Ok(Message::TooLarge { id }) => {
+                        let call = link.waiting.lock().remove(&id);
+                        call.into_iter().for_each(|(call, _)| call.refuse());
+                        continue;
+                    }
+                    _ => return,
+                };
                 let call = link.waiting.lock().remove(&id);
-                if let Some((call, written)) = call {
+                if let Some((ForwardedCall { call, .. }, written)) = call {
                     if call.method().method == APPEND_ENTRIES {
                         // Raft may commit on this answer, and its heartbeats would then wait for the disk.
                         if self.disk.slow_sync().is_some() {
@@ -335,18 +397,19 @@ impl Peers {
         }
     }
 
-    /// Starts to execute the calls of the other servers that connect, on `server`.
+    /// Starts to execute the calls of the other servers that connect.
     pub(crate) fn serve(
         self: &Arc<Self>,
         listener: TcpListener,
-        server: LocalServer,
+        server: Arc<Execute>,
         reception: Arc<Reception>,
     ) -> io::Result<()> {
-        let listener = Listener::new(listener, self.secret.clone(), self.me, self.servers())?;
-        let (peers, server) = (Arc::clone(self), Arc::new(server));
+        let listener = Listener::new(listener, self.secret.clone(), self.number(self.me), self.peers.len())?;
+        let peers = Arc::clone(self);
         let mut connections: HashMap<usize, VecDeque<TcpStream>> = HashMap::new();
         // After any failure here, the peer connects again.
         let serve = move |from, stream: TcpStream, keys| {
+            let from = peers.position(from);
             let open = connections.entry(from).or_default();
             open.extend(stream.try_clone());
             if open.len() > MAX_CONNECTIONS {
@@ -354,7 +417,7 @@ impl Peers {
             }
             let (peers, server, reception) =
                 (Arc::clone(&peers), Arc::clone(&server), Arc::clone(&reception));
-            let _ = spawn("peer", move || drop(peers.execute(from, stream, keys, &server, &*reception)));
+            let _ = spawn("peer", move || drop(peers.execute(from, stream, keys, &*server, &*reception)));
         };
         spawn("listener", move || listener.run(serve)).map(drop)
     }
@@ -364,7 +427,7 @@ impl Peers {
         from: usize,
         stream: TcpStream,
         keys: Keys,
-        server: &LocalServer,
+        server: &Execute,
         reception: &Reception,
     ) -> io::Result<()> {
         let (mut sender, mut receiver) = channel::accepted(stream, keys)?;
@@ -382,7 +445,7 @@ impl Peers {
         loop {
             let messages = receiver.receive()?;
             // A process that still runs after its replacement learns of it when it connects again.
-            if self.is_cut(from) || self.disk.knows_successor(from, label) {
+            if self.is_cut(from) || from < self.servers() && self.disk.knows_successor(from, label) {
                 return Ok(());
             }
             for message in LIMITS.decode_stream(&messages) {
@@ -393,17 +456,22 @@ impl Peers {
                 }
                 let (replies, peers) = (replies.clone(), Arc::clone(self));
                 let kind = if service == RAFT { RAFT } else { "" };
-                server.call(&service, &method, args.into_owned().into_vec(), move |reply| {
+                let respond = move |reply: labrpc::Result<Vec<u8>>| {
                     let after = if kind == RAFT { peers.disk.written() } else { peers.committed() };
                     if kind == RAFT {
                         peers.disk.try_sync();
                     }
-                    let batch = |reply| Batch { bytes: encode(&Message::Reply { id, reply }), after };
-                    let send = |reply| peers.send(from, &replies, kind, batch(reply));
-                    if !send(reply.ok().map(ByteBuf::from)) {
-                        send(None);
+                    let message = match reply {
+                        _ if peers.lab.is_sharded() && is_too_large(&reply) => Message::TooLarge { id },
+                        reply => Message::Reply { id, reply: reply.ok().map(ByteBuf::from) },
+                    };
+                    let send =
+                        |message| peers.send(from, &replies, kind, Batch { bytes: encode(&message), after });
+                    if !send(message) {
+                        send(Message::Reply { id, reply: None });
                     }
-                });
+                };
+                server(&service, &method, args.into_owned().into_vec(), Box::new(respond));
             }
         }
     }

@@ -18,10 +18,13 @@ use super::connection::{Buffers, Connection};
 use super::info::{Counts, Status};
 use super::reply::Reply;
 use super::session::{Action, Session, Settings};
+use crate::job::{Job, StoreError};
+use crate::layout::MANAGER;
 use crate::limits::Limits;
 use crate::options::COMMAND_TIMEOUT;
+use crate::sharding::manager::Manager;
+use crate::sharding::state::Change;
 use crate::store::capacity::max_bytes;
-use crate::store::job::{Job, StoreError};
 use crate::store::{Command, Store};
 use crate::threads::spawn;
 
@@ -72,6 +75,7 @@ pub(crate) struct Frontend {
     listener: TcpListener,
     poll: Poll,
     store: Arc<Store>,
+    manager: Option<Arc<Manager>>,
     results: Arc<Results>,
     /// Requests for the thread that answers `INFO`.
     infos: Sender<(Token, Arc<Job>, Vec<String>, Counts)>,
@@ -102,7 +106,10 @@ impl Frontend {
         poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
         let results =
             Arc::new(Results { finished: Mutex::default(), waker: Waker::new(poll.registry(), RESULTS)? });
-        let settings = Settings { max_clients: limits.clients, max_store_bytes: max_bytes(status.servers) };
+        // For Redis, 0 means that the store as a whole has no limit.
+        let max_store_bytes = if status.adapter.lab.is_sharded() { 0 } else { max_bytes(status.servers) };
+        let (settings, manager) =
+            (Settings { max_clients: limits.clients, max_store_bytes }, status.manager.clone());
         // `INFO` has its own thread, because it takes Raft's lock, and must work while all clerks wait.
         let ((infos, requests), answers) =
             (bounded::<(_, _, Vec<String>, _)>(limits.clients), Arc::clone(&results));
@@ -115,6 +122,7 @@ impl Frontend {
             listener,
             poll,
             store,
+            manager,
             results,
             infos,
             limits,
@@ -256,6 +264,7 @@ impl Frontend {
                     results.push((token, job, result.map(Reply::from)));
                 });
             }
+            Action::Change(change) => client.connection.reply(&self.begin(change)),
             Action::Info(mut sections) => {
                 sections.retain(|section| section.len() < 32);
                 let counts = Counts { connected: self.clients.len() + 1, ..self.counts };
@@ -263,6 +272,16 @@ impl Frontend {
                 let _ =
                     self.infos.try_send((token, Arc::clone(client.job.insert(Job::new())), sections, counts));
             }
+        }
+    }
+
+    fn begin(&self, change: Change) -> Reply {
+        match self.manager.as_ref().map(|manager| manager.begin(change)) {
+            Some(Ok(())) => Reply::Simple("Change started"),
+            Some(Err(refusal)) => Reply::error(refusal.to_string()),
+            None => Reply::error(format!(
+                "ERR only server {MANAGER} of a sharded store, on its first port, takes GROUP"
+            )),
         }
     }
 

@@ -2,8 +2,10 @@
 
 use std::io::{self, Write};
 
+use crate::adapter::WriteError;
+use crate::job::StoreError;
+use crate::layout::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use crate::store::Answer;
-use crate::store::job::StoreError;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
@@ -88,6 +90,17 @@ impl From<StoreError> for Reply {
             StoreError::Unknown => {
                 "UNKNOWN the outcome is unknown: no answer came in time, and the write may have been executed or \
                  may be executed later"
+            }
+            StoreError::Write(WriteError::Maybe) => {
+                "UNKNOWN the outcome is unknown: the clerk's put has returned Maybe, so the write was executed once \
+                 or not at all"
+            }
+            StoreError::Write(WriteError::ShardFull) => "OOM the shard of this key is full. DEL makes room",
+            StoreError::Write(WriteError::TooLong) => {
+                return Reply::error(format!(
+                    "ERR string exceeds maximum allowed size: a key may have {MAX_KEY_BYTES} bytes, and a value \
+                     {MAX_VALUE_BYTES}"
+                ));
             }
         })
     }

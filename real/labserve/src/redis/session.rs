@@ -7,7 +7,9 @@ use wildmatch::WildMatch;
 
 use super::reply::{OK, Protocol, Reply};
 use super::request::{MAX_WORDS, Request, integer};
+use crate::layout::GROUPS;
 use crate::replacement::REGISTER_KEY;
+use crate::sharding::state::Change;
 use crate::store::capacity::PADDING_KEY;
 use crate::store::{Command, MAX_WRITE_BYTES};
 
@@ -18,7 +20,7 @@ const MAX_NAME_BYTES: usize = 1024;
 const ANY: usize = usize::MAX;
 
 /// The commands, with their numbers of arguments.
-const COMMANDS: [(&str, RangeInclusive<usize>); 19] = [
+const COMMANDS: [(&str, RangeInclusive<usize>); 20] = [
     ("GET", 1..=1),
     ("SET", 2..=ANY),
     ("APPEND", 2..=2),
@@ -34,6 +36,8 @@ const COMMANDS: [(&str, RangeInclusive<usize>); 19] = [
     ("CONFIG", 1..=ANY),
     ("COMMAND", 0..=ANY),
     ("QUIT", 0..=ANY),
+    // Only the manager of a sharded store executes this one.
+    ("GROUP", 2..=2),
     // These exist to be refused in the way that clients expect.
     ("AUTH", 1..=ANY),
     ("MULTI", 0..=0),
@@ -47,6 +51,7 @@ const USEFUL_COMMANDS: usize = 15;
 pub(super) enum Action {
     Reply(Reply),
     Execute(Command),
+    Change(Change),
     /// Answer with these sections of the server's status.
     Info(Vec<String>),
     /// Close the connection, after this reply.
@@ -145,6 +150,12 @@ impl Session {
         let words = || arguments.iter().map(String::as_str).collect::<Vec<_>>();
         Ok(Action::Reply(match name {
             "INFO" => return Ok(Action::Info(arguments)),
+            "GROUP" => match Change::parse(&arguments[0], &arguments[1]) {
+                Some(change) => return Ok(Action::Change(change)),
+                None => {
+                    Reply::error(format!("ERR GROUP takes JOIN or LEAVE, and a group from 1 to {GROUPS}"))
+                }
+            },
             "HELLO" => self.hello(&words())?,
             "CLIENT" => self.client(&words())?,
             "CONFIG" => self.config(&words()),

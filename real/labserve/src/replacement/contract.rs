@@ -1,18 +1,17 @@
 //! The optional functions of the student's code that a replacement needs. This program compiles without them, because
 //! Rust falls back to a trait's function if the type has no inherent function of that name.
 
-use std::any::{Any, TypeId};
+use std::any::Any as _;
 use std::io;
 
 use crossbeam_channel::Sender;
-use kvraft::KvServer;
 use labnode::membership::{MemberChange, Members, Refused};
 use labnode::{ApplyMsg, Persister, Start};
 use raft::{Raft, RaftClient};
 
+use crate::adapter::{Adapter, Setup, StartRaft, Started};
 use crate::disk::identity::GENERATIONS;
-
-type StartRaft = Box<dyn FnOnce(Sender<ApplyMsg>) -> Raft + Send>;
+use crate::layout::Lab;
 
 const CHECKED: &str = "`check` has found this function";
 
@@ -32,20 +31,9 @@ trait WithoutMembers {
 
 impl WithoutMembers for Raft {}
 
-trait WithoutRaft {
-    fn with_raft(_: usize, _: Persister, _: Option<usize>, _: StartRaft) -> KvServer {
-        unreachable!("{CHECKED}")
-    }
-}
-
-impl WithoutRaft for KvServer {}
-
 /// Returns an error with the reason if a cluster of this size cannot replace a server with this solution.
-pub(crate) fn check(servers: usize) -> io::Result<()> {
-    // Each function has a type of its own. A generic one has a type only when its arguments are known.
-    fn type_of(function: impl Fn(usize, Persister, Option<usize>, StartRaft) -> KvServer + Any) -> TypeId {
-        function.type_id()
-    }
+pub(crate) fn check(adapter: Adapter, servers: usize) -> io::Result<()> {
+    // Each function has a type of its own.
     let functions = [
         (
             "`Raft::with_members`",
@@ -54,15 +42,14 @@ pub(crate) fn check(servers: usize) -> io::Result<()> {
         ),
         ("`Raft::change`", Raft::change.type_id(), <Raft as WithoutMembers>::change.type_id()),
         ("`Raft::members`", Raft::members.type_id(), <Raft as WithoutMembers>::members.type_id()),
-        (
-            "`KvServer::with_raft`",
-            type_of(KvServer::with_raft),
-            type_of(<KvServer as WithoutRaft>::with_raft),
-        ),
     ];
+    let missing = functions.iter().filter(|(_, used, fallback)| used == fallback).map(|(name, ..)| *name);
     let missing: Vec<_> =
-        functions.iter().filter(|(_, used, fallback)| used == fallback).map(|it| it.0).collect();
+        missing.chain(adapter.server_with_raft.is_none().then_some("`KvServer::with_raft`")).collect();
     let why = match (servers, missing.is_empty()) {
+        _ if adapter.lab != Lab::Lab3 => {
+            format!("the servers of lab {} cannot change their members", adapter.lab)
+        }
         (3.., true) => return Ok(()),
         (3.., false) => format!("your solution lacks {}", missing.join(", ")),
         _ => "with fewer than three servers, the others are no majority".to_owned(),
@@ -70,22 +57,18 @@ pub(crate) fn check(servers: usize) -> io::Result<()> {
     Err(io::Error::other(format!("{why}. See \"Replace a server\" in real/labserve/README.md")))
 }
 
-/// Starts the service with this `id`, on a Raft whose members can change if [`check`] allows it. `client` connects
-/// to an id.
-pub(crate) fn start_service(
-    servers: usize,
-    id: usize,
-    client: impl Fn(usize) -> RaftClient,
-    persister: Persister,
-    threshold: usize,
-) -> KvServer {
-    if check(servers).is_err() {
-        return KvServer::new((0..servers).map(client).collect(), id, persister, Some(threshold));
-    }
+/// Starts a server that holds keys, on a Raft whose members can change if [`check`] allows it. `setup.me` is its id,
+/// and `client` connects to an id.
+pub(crate) fn start_service(adapter: Adapter, setup: Setup, client: impl Fn(usize) -> RaftClient) -> Started {
+    let servers = setup.peers.len();
+    let Some(with_raft) = adapter.server_with_raft.filter(|_| check(adapter, servers).is_ok()) else {
+        return (adapter.server)(setup);
+    };
+    let Setup { me: id, persister, max_raft_state, .. } = setup;
     let (clients, disk) = ((0..servers * GENERATIONS).map(client).collect(), persister.clone());
     let start: StartRaft =
         Box::new(move |apply| Raft::with_members(clients, id, (0..servers).collect(), disk, apply));
-    KvServer::with_raft(id, persister, Some(threshold), start)
+    with_raft(id, persister, max_raft_state, start)
 }
 
 /// Only for a solution that [`check`] accepts.

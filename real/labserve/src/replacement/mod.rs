@@ -21,15 +21,15 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use kvraft::{Clerk, KvClient};
 use labnode::membership::{MemberChange, Members};
 use parking_lot::Mutex;
 use raft::Raft;
 use serde::{Deserialize, Serialize};
 
+use crate::adapter::Clerk;
 use crate::disk::identity::{GENERATIONS, Label, ids};
+use crate::job::Connector;
 use crate::peers::{Peers, Reception, decode, encode};
-use crate::store::job::Connector;
 use crate::threads::spawn;
 pub(crate) use register::REGISTER_KEY;
 use register::{Entry, Register};
@@ -75,14 +75,18 @@ struct Host {
     peers: Arc<Peers>,
     connector: Connector,
     /// Created at its first use. It blocks until a leader answers, so threads only try this lock.
-    clerk: Mutex<Option<Clerk>>,
+    clerk: Mutex<Option<Box<dyn Clerk>>>,
 }
 
 /// Starts the thread that changes the members while this server leads. Returns the handler for newcomers.
-pub(crate) fn start(raft: Raft, peers: Arc<Peers>, connector: Connector) -> io::Result<Arc<Reception>> {
-    if contract::check(peers.servers()).is_err() {
+pub(crate) fn start(
+    raft: Option<Raft>,
+    peers: Arc<Peers>,
+    connector: Connector,
+) -> io::Result<Arc<Reception>> {
+    let Some(raft) = raft.filter(|_| contract::check(connector.adapter, peers.servers()).is_ok()) else {
         return Ok(Arc::new(|_, _: &[u8]| Ok(encode(&Err::<usize, _>(Refusal::Unable)))));
-    }
+    };
     let host = Arc::new(Host { raft, peers, connector, clerk: Mutex::new(None) });
     let watching = Arc::clone(&host);
     spawn("members", move || watching.watch())?;
@@ -92,8 +96,8 @@ pub(crate) fn start(raft: Raft, peers: Arc<Peers>, connector: Connector) -> io::
 impl Host {
     /// Returns `None` if another thread uses the clerk.
     fn with_register<T>(&self, work: impl FnOnce(&mut Register<'_>) -> T) -> Option<T> {
-        let new_clerk = || Clerk::new(self.connector.clients().into_iter().map(KvClient::new).collect());
-        Some(work(&mut Register::read(self.clerk.try_lock()?.get_or_insert_with(new_clerk))))
+        let mut clerk = self.clerk.try_lock()?;
+        Some(work(&mut Register::read(&mut **clerk.get_or_insert_with(|| self.connector.clerk()))))
     }
 
     /// Step 1. Blocks until the store has answered.

@@ -3,7 +3,7 @@
 //! Raft's configuration shows only the present members, so it cannot tell which ids were used. The value is a list
 //! such as `4=8215 1=retired `, which only grows. If two journals ask for one id, the first entry wins.
 
-use kvraft::Clerk;
+use crate::adapter::Clerk;
 
 /// Clients cannot use this key.
 pub(crate) const REGISTER_KEY: &str = "\0labserve ids";
@@ -18,7 +18,7 @@ pub(super) enum Entry {
 
 /// Its methods that use the clerk block until there is a leader. They work in a full store too.
 pub(super) struct Register<'a> {
-    clerk: &'a mut Clerk,
+    clerk: &'a mut dyn Clerk,
     entries: Vec<(usize, Entry)>,
 }
 
@@ -36,7 +36,7 @@ fn winner(entries: &[(usize, Entry)], number: u64) -> Option<usize> {
 }
 
 impl Register<'_> {
-    pub(super) fn read(clerk: &mut Clerk) -> Register<'_> {
+    pub(super) fn read(clerk: &mut dyn Clerk) -> Register<'_> {
         Register { entries: parse(&clerk.get(REGISTER_KEY)), clerk }
     }
 
@@ -54,7 +54,7 @@ impl Register<'_> {
 
     /// Also reads the entries that others have added meanwhile.
     fn append(&mut self, text: &str) {
-        self.clerk.append(REGISTER_KEY, text);
+        self.clerk.append(REGISTER_KEY, text).expect("the clerk of lab 3 has no errors");
         self.entries = parse(&self.clerk.get(REGISTER_KEY));
     }
 

@@ -8,7 +8,7 @@ use labrpc::Client;
 use parking_lot::{Condvar, Mutex};
 
 use super::capacity::{CapacityClient, LEASE_BYTES, Room};
-use super::job::{Job, StoreError};
+use crate::job::{Job, StoreError};
 
 /// How long the leader's answer that there is room stays valid.
 const LEASE_TIME: Duration = Duration::from_millis(100);
@@ -55,7 +55,7 @@ impl Drop for Permit<'_> {
 
 pub(super) struct Admission {
     /// Operations wait in line for these locks, so that small ones cannot keep a large one waiting.
-    lease: Mutex<Lease>,
+    lease: Mutex<Option<Lease>>,
     readers: Mutex<()>,
     writes: Budget,
     reads: Budget,
@@ -71,10 +71,11 @@ struct Lease {
 }
 
 impl Admission {
-    /// The values of all reads in progress stay below `read_bytes`.
-    pub(super) fn new(servers: Vec<Client>, read_bytes: usize) -> Admission {
-        let servers = servers.into_iter().map(CapacityClient::new).collect();
-        let lease = Lease { servers, bytes: 0, until: Instant::now() }.into();
+    /// The values of all reads in progress stay below `read_bytes`. With `servers`, a write needs their leader's
+    /// permission.
+    pub(super) fn new(servers: Option<Vec<Client>>, read_bytes: usize) -> Admission {
+        let servers = servers.map(|servers| servers.into_iter().map(CapacityClient::new).collect());
+        let lease = servers.map(|servers| Lease { servers, bytes: 0, until: Instant::now() }).into();
         let (writes, reads) = (Budget::new(LEASE_BYTES), Budget::new(read_bytes));
         Admission { lease, readers: Mutex::new(()), writes, reads, read_bytes }
     }
@@ -89,6 +90,7 @@ impl Admission {
     pub(super) fn write(&self, job: &Job, bytes: usize) -> Result<Permit<'_>, StoreError> {
         let mut lease = self.lease.lock();
         let (permit, free) = self.writes.take(job, bytes)?;
+        let Some(lease) = &mut *lease else { return Ok(permit) };
         if lease.bytes < bytes || lease.until < Instant::now() {
             lease.bytes = 0;
             lease.renew(job)?;

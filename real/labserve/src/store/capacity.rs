@@ -11,14 +11,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use kvraft::{Clerk, KvClient, KvServer, KvService as _};
 use labnode::{Change, Persister, Storage};
 use labrpc::{Network, NetworkOptions, Server, Spawn, Threads};
 use parking_lot::Mutex;
 use raft::{Raft, RaftClient, RaftService as _};
 use serde::{Deserialize, Serialize};
 
-use super::job::Connector;
+use crate::adapter::{Adapter, Clerk, Servers, Setup};
+use crate::job::Connector;
+use crate::layout::{Lab, Layout, MAX_VALUE_BYTES};
 use crate::peers::Peers;
 use crate::threads::{FAILED, spawn};
 
@@ -89,7 +90,7 @@ pub(crate) struct Gauge {
     /// The number of writes to the disk at its end, and the time.
     ended: Option<(u64, Instant)>,
     is_measuring: bool,
-    clerk: Option<Clerk>,
+    clerk: Option<Box<dyn Clerk>>,
 }
 
 impl CapacityService for Capacity {
@@ -118,12 +119,12 @@ impl Capacity {
     fn measure(&self) {
         let Capacity { persister, peers, .. } = self;
         let clerk = self.gauge.lock().clerk.take();
-        let mut clerk = clerk
-            .unwrap_or_else(|| Clerk::new(self.connector.clients().into_iter().map(KvClient::new).collect()));
+        let mut clerk = clerk.unwrap_or_else(|| self.connector.clerk());
         let before = peers.disk.snapshots();
         let has_snapshot = || peers.disk.snapshots() > before;
         if stored_bytes(persister) <= MAX_SNAPSHOT_BYTES || self.passes_rehearsal().unwrap_or(false) {
-            pad(&mut clerk, persister, self.threshold, || has_snapshot() || !self.raft.state().is_leader);
+            let is_done = || has_snapshot() || !self.raft.state().is_leader;
+            pad(self.connector.adapter.lab, &mut *clerk, persister, self.threshold, is_done);
         }
         let is_full = !has_snapshot() || persister.snapshot_size() > max_bytes(peers.servers());
         let ended = Some((peers.disk.written(), Instant::now()));
@@ -144,16 +145,17 @@ impl Capacity {
 }
 
 /// Extends the log beyond `threshold`, and waits until `is_done` or until the service has had its time.
-fn pad(clerk: &mut Clerk, persister: &Persister, threshold: usize, is_done: impl Fn() -> bool) {
-    let padding = " ".repeat(PADDING_BYTES);
+fn pad(lab: Lab, clerk: &mut dyn Clerk, persister: &Persister, threshold: usize, is_done: impl Fn() -> bool) {
+    let padding = " ".repeat(if lab.allows(0, PADDING_BYTES) { PADDING_BYTES } else { MAX_VALUE_BYTES });
     // A service may compress its log, so the number of attempts is limited too.
-    for _ in 0..2 + 2 * threshold / PADDING_BYTES {
+    for _ in 0..2 + 2 * threshold / padding.len() {
         if is_done() || persister.state_size() > threshold {
             break;
         }
-        clerk.put(PADDING_KEY, &padding);
+        // Only the length of the log matters, not whether a write took effect.
+        let _ = clerk.put(PADDING_KEY, &padding);
     }
-    clerk.put(PADDING_KEY, "");
+    let _ = clerk.put(PADDING_KEY, "");
     let start = Instant::now();
     while !is_done() && start.elapsed() < SNAPSHOT_TIME {
         thread::sleep(Duration::from_millis(10));
@@ -170,7 +172,7 @@ impl Storage for NotesSnapshot {
 
 /// `--rehearse`: runs `servers` copies of the disk on standard input, in memory, and lets the first make a
 /// snapshot. Returns whether it is short enough. A panic ends the process.
-pub(crate) fn rehearse(servers: usize) -> io::Result<bool> {
+pub(crate) fn rehearse(adapter: Adapter, servers: usize) -> io::Result<bool> {
     std::panic::set_hook(Box::new(|_| std::process::exit(FAILED)));
     spawn("deadline", || {
         thread::sleep(REHEARSAL_TIME);
@@ -188,19 +190,22 @@ pub(crate) fn rehearse(servers: usize) -> io::Result<bool> {
         let clients = (0..servers).map(|to| network.client("here", &to.to_string(), Arc::clone(&node)));
         clients.inspect(|client| network.enable(client, enabled)).collect::<Vec<_>>().into_iter()
     };
+    let all = || Servers { layout: Layout::new(adapter.lab, servers), clients: clients(true).collect() };
     for me in (0..servers).rev() {
         // The others cannot call, so the first one leads.
         let (disk, threshold) = if me == 0 { (first.clone(), Some(threshold)) } else { (first.fork(), None) };
-        let kv = KvServer::new(clients(me == 0).map(RaftClient::new).collect(), me, disk, threshold);
+        let peers = clients(me == 0).map(RaftClient::new).collect();
+        let setup = Setup { peers, me, persister: disk, max_raft_state: threshold, group: 0, servers: all() };
+        let started = (adapter.server)(setup);
         let mut server = Server::new(&me.to_string(), Arc::clone(&node));
-        server.add(kv.raft().into_service());
-        server.add(kv.into_service());
+        started.raft.into_iter().for_each(|raft| server.add(raft.into_service()));
+        server.add((started.service)());
         network.add_server(server);
     }
-    let mut clerk = Clerk::new(clients(true).map(KvClient::new).collect());
+    let mut clerk = (adapter.clerk)(&all());
     // The log is replayed before this write, and so before the snapshot.
-    clerk.put(PADDING_KEY, "");
+    let _ = clerk.put(PADDING_KEY, "");
     let has_snapshot = || has_snapshot.load(Ordering::Relaxed);
-    pad(&mut clerk, &first, threshold, has_snapshot);
+    pad(adapter.lab, &mut *clerk, &first, threshold, has_snapshot);
     Ok(has_snapshot() && first.snapshot_size() <= max_bytes(servers))
 }

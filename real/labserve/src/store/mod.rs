@@ -2,7 +2,6 @@
 
 mod admission;
 pub(crate) mod capacity;
-pub(crate) mod job;
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,18 +12,22 @@ use std::time::Duration;
 use labnode::Persister;
 use parking_lot::{Mutex, MutexGuard};
 
+use crate::adapter::{Clerk, WriteError};
+use crate::job::{Connector, Job, SharedClerk, StoreError};
+use crate::layout::Lab;
 use crate::limits::Limits;
 use crate::peers::Peers;
 use crate::threads::spawn;
 use admission::{Admission, PAUSE};
 use capacity::{LEASE_BYTES, stored_bytes};
-use job::{Connector, Job, SharedClerk, StoreError};
 
 /// Maximum length of a key and its value together: Raft's limit for a command is 1 MiB, and the service adds
 /// its own fields.
 pub(crate) const MAX_WRITE_BYTES: usize = 1_048_000;
 /// The most bytes that a write adds to the store beyond its key and value.
 const OVERHEAD_BYTES: usize = 128;
+/// A shard moves in one command of Raft, so none of its values is longer.
+const MAX_SHARD_BYTES: usize = 1 << 20;
 const _: () = assert!(MAX_WRITE_BYTES + OVERHEAD_BYTES <= LEASE_BYTES);
 
 /// A command for the store. The labs' store does not distinguish an empty value from a missing key.
@@ -45,6 +48,14 @@ impl Command {
             Command::Get(key) | Command::Length(key) => key.len(),
             Command::Exists(keys) | Command::Delete(keys) => keys.iter().map(String::len).sum(),
             Command::Set(key, value) | Command::Append(key, value) => key.len() + value.len(),
+        }
+    }
+
+    fn is_within_limits(&self, lab: Lab) -> bool {
+        match self {
+            Command::Get(key) | Command::Length(key) => lab.allows(key.len(), 0),
+            Command::Exists(keys) | Command::Delete(keys) => keys.iter().all(|key| lab.allows(key.len(), 0)),
+            Command::Set(key, value) | Command::Append(key, value) => lab.allows(key.len(), value.len()),
         }
     }
 }
@@ -84,7 +95,9 @@ impl Store {
         connector: Connector,
         limits: Limits,
     ) -> io::Result<Arc<Store>> {
-        let admission = Admission::new(connector.clients(), limits.buffer_bytes / 2);
+        // The student's code limits each shard, so a sharded store is never full as a whole.
+        let leaders = (!connector.adapter.lab.is_sharded()).then(|| connector.servers().clients);
+        let admission = Admission::new(leaders, limits.buffer_bytes / 2);
         let pool = Pool { threads: 1, is_waking: true, ..Pool::default() }.into();
         let store =
             Arc::new(Store { peers, persister, connector, admission, max_clerks: limits.clerks, pool });
@@ -136,9 +149,18 @@ impl Store {
     pub(crate) fn abandon(&self, job: &Arc<Job>) -> StoreError {
         self.withdraw(job);
         match job.abandon() {
-            StoreError::Late if !self.peers.reaches_majority() => StoreError::NoMajority,
+            StoreError::Late if self.lacks_majority() => StoreError::NoMajority,
             failure => failure,
         }
+    }
+
+    /// Whether no command can succeed now. In a sharded store, the key may belong to another group than this server.
+    fn lacks_majority(&self) -> bool {
+        !self.lab().is_sharded() && !self.peers.reaches_majority()
+    }
+
+    fn lab(&self) -> Lab {
+        self.connector.adapter.lab
     }
 
     fn add_thread(self: &Arc<Self>) -> io::Result<()> {
@@ -187,8 +209,11 @@ struct Execution<'a> {
 
 impl Execution<'_> {
     fn run(&mut self, command: Command) -> Result<Answer, StoreError> {
+        if !command.is_within_limits(self.store.lab()) {
+            return Err(StoreError::Write(WriteError::TooLong));
+        }
         // Without a majority nothing is sent, so that the client can be told that nothing was executed.
-        while !self.store.peers.reaches_majority() {
+        while self.store.lacks_majority() {
             self.job.waits(StoreError::NoMajority)?;
             thread::sleep(PAUSE);
         }
@@ -222,8 +247,10 @@ impl Execution<'_> {
     }
 
     fn get(&mut self, key: &str) -> Result<String, StoreError> {
-        // One value can be as long as the whole store.
-        let _permit = self.store.admission.read(self.job, key.len() + stored_bytes(&self.store.persister))?;
+        // One value can be as long as its shard, or as the whole store.
+        let is_sharded = self.store.lab().is_sharded();
+        let longest = if is_sharded { MAX_SHARD_BYTES } else { stored_bytes(&self.store.persister) };
+        let _permit = self.store.admission.read(self.job, key.len() + longest)?;
         self.clerk.run(self.job, StoreError::Late, |clerk| clerk.get(key))
     }
 
@@ -231,9 +258,13 @@ impl Execution<'_> {
         self.get(key).map(|value| Answer::Number(value.len()))
     }
 
-    fn write(&mut self, bytes: usize, write: impl FnOnce(&mut kvraft::Clerk)) -> Result<(), StoreError> {
+    fn write(
+        &mut self,
+        bytes: usize,
+        write: impl FnOnce(&mut dyn Clerk) -> Result<(), WriteError>,
+    ) -> Result<(), StoreError> {
         let _permit = self.store.admission.write(self.job, bytes + OVERHEAD_BYTES)?;
-        self.clerk.run(self.job, StoreError::Unknown, write)
+        self.clerk.run(self.job, StoreError::Unknown, write)?.map_err(StoreError::Write)
     }
 
     /// Returns whether the key had a value. A missing key is not written, because that would add it to the
@@ -242,7 +273,9 @@ impl Execution<'_> {
         let exists = !self.get(key)?.is_empty();
         if exists {
             let _permit = self.store.admission.read(self.job, key.len())?;
-            self.clerk.run(self.job, StoreError::Unknown, |clerk| clerk.put(key, ""))?;
+            self.clerk
+                .run(self.job, StoreError::Unknown, |clerk| clerk.put(key, ""))?
+                .map_err(StoreError::Write)?;
         }
         Ok(exists)
     }

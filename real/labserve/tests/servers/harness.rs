@@ -32,12 +32,18 @@ pub(crate) fn until<T>(what: &str, mut found: impl FnMut() -> Option<T>) -> T {
 
 /// The first of three free ports, below those that the program and the system choose.
 pub(crate) fn free_ports() -> u16 {
+    free_ports_for(3)
+}
+
+/// The first of `count` free ports. Ports are handed out in blocks of three.
+pub(crate) fn free_ports_for(count: u16) -> u16 {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let next = || {
-        10_000 + ((std::process::id() % 3000 * 97 + NEXT.fetch_add(1, Ordering::Relaxed)) % 3000 * 3) as u16
+        let block = NEXT.fetch_add(count.div_ceil(3).into(), Ordering::Relaxed);
+        10_000 + ((std::process::id() % 2990 * 97 + block) % 2990 * 3) as u16
     };
     let is_free =
-        |first: &u16| (*first..first + 3).all(|port| TcpStream::connect(("127.0.0.1", port)).is_err());
+        |first: &u16| (*first..first + count).all(|port| TcpStream::connect(("127.0.0.1", port)).is_err());
     std::iter::repeat_with(next).find(is_free).unwrap()
 }
 

@@ -7,3 +7,5 @@ mod harness;
 mod limits;
 mod replacement;
 mod starts;
+#[cfg(all(feature = "shardkv", feature = "kvreplicated", feature = "kvsharded"))]
+mod stores;

@@ -116,7 +116,7 @@ fn write_books(shown: &Files, source: &Path) -> Result<(), Box<dyn Error>> {
         fs::create_dir_all(file.parent().expect("a file's folder"))?;
         match file.extension().and_then(OsStr::to_str) {
             Some("md") => fs::write(file, page_text(shown, name, &path)?)?,
-            Some("html" | "png" | "toml") => fs::write(file, contents)?,
+            Some("html" | "png" | "svg" | "toml") => fs::write(file, contents)?,
             _ => {}
         }
     }

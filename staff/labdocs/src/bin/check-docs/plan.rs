@@ -54,6 +54,8 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo fetch", "needs the network"),
     ("cargo add", "changes a file of the course"),
     ("cargo lab serve --peers", "needs three machines"),
+    ("cargo lab serve 4B", "builds another store, which the tests of `labserve` run"),
+    ("cargo lab serve 5", "builds another store, which the tests of `labserve` run"),
     ("cargo lab handout --release", "needs a course, which course-in-an-hour.md sets up"),
     ("cargo lab update", "needs a student's tree, which `make check ONLY=term` makes"),
     ("cargo lab merge", "needs parts of a class from several machines"),

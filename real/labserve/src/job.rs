@@ -10,10 +10,12 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Instant;
 
-use kvraft::{Clerk, KvClient};
-use labrpc::{Client, Network, Spawn};
+use labcodec::EncodeError;
+use labrpc::{Client, Network, RawCall, RpcError, Spawn};
 use parking_lot::Mutex;
 
+use crate::adapter::{Adapter, Clerk, Servers, WriteError};
+use crate::layout::Layout;
 use crate::threads::Node;
 
 /// Why a command has no result.
@@ -27,6 +29,8 @@ pub(crate) enum StoreError {
     Full,
     /// A write was sent. It may have been executed, or may be executed later.
     Unknown,
+    /// The result of a write that is not a success.
+    Write(WriteError),
 }
 
 pub(crate) struct Job(Mutex<State>);
@@ -62,7 +66,7 @@ impl Job {
 
     /// Gives the next key of a command its own time. The write and the read of an `APPEND` share theirs,
     /// because a client that waits for longer may send it again.
-    pub(super) fn note_progress(&self) {
+    pub(crate) fn note_progress(&self) {
         self.0.lock().progress = Instant::now();
     }
 
@@ -80,9 +84,9 @@ impl Job {
     }
 
     /// Records why the job waits. Returns an error if it must stop waiting.
-    pub(super) fn waits(&self, why: StoreError) -> Result<(), StoreError> {
+    pub(crate) fn waits(&self, why: StoreError) -> Result<(), StoreError> {
         let mut state = self.0.lock();
-        if state.failure != StoreError::Unknown {
+        if !matches!(state.failure, StoreError::Unknown | StoreError::Write(_)) {
             state.failure = why;
         }
         let gives_up = state.is_abandoned || state.has_left && why == StoreError::NoMajority;
@@ -93,18 +97,45 @@ impl Job {
 /// The clients through which one clerk reaches the servers.
 struct Links {
     network: Arc<Network>,
-    clients: Vec<Client>,
+    servers: Servers,
 }
 
 impl Links {
     fn enable(&self, yes: bool) {
-        self.clients.iter().for_each(|client| self.network.enable(client, yes));
+        self.servers.clients.iter().for_each(|client| self.network.enable(client, yes));
     }
 }
 
 thread_local! {
     /// The job whose clerk runs on this thread.
     static RUNNING: RefCell<Option<Arc<Job>>> = const { RefCell::new(None) };
+}
+
+/// A call on its way to a server, with the job whose clerk has made it.
+pub(crate) struct ForwardedCall {
+    pub(crate) call: RawCall,
+    job: Option<Arc<Job>>,
+}
+
+impl ForwardedCall {
+    /// The network has no latency, so it forwards a call on the caller's thread.
+    pub(crate) fn new(call: RawCall) -> ForwardedCall {
+        ForwardedCall { call, job: RUNNING.with_borrow(Clone::clone) }
+    }
+
+    /// Ends the call and its job, because the server has refused it as too large. The clerk of lab 4B cannot return an
+    /// error, so it would panic or ask for ever.
+    pub(crate) fn refuse(self) {
+        if let Some(job) = self.job {
+            let mut state = job.0.lock();
+            (state.failure, state.is_abandoned) = (StoreError::Write(WriteError::ShardFull), true);
+        }
+    }
+}
+
+/// Whether a handler has refused its call as too large.
+pub(crate) fn is_too_large(reply: &labrpc::Result<Vec<u8>>) -> bool {
+    matches!(reply, Err(RpcError::Encode(EncodeError::TooLarge { .. })))
 }
 
 /// The node of the clerks, which ends the calls of abandoned jobs.
@@ -131,46 +162,59 @@ impl Spawn for Cancelling {
 pub(crate) struct Connector {
     network: Arc<Network>,
     node: Arc<dyn Spawn>,
-    /// The names of the servers, beginning with this one.
-    servers: Vec<String>,
+    pub(crate) adapter: Adapter,
+    layout: Layout,
+    /// The number of this server.
+    me: usize,
 }
 
 impl Connector {
-    pub(crate) fn new(network: Arc<Network>, node: Node, me: usize, servers: usize) -> Connector {
-        let servers = (0..servers).map(|place| ((me + place) % servers).to_string()).collect();
-        Connector { network, node: Arc::new(Cancelling(node)), servers }
+    pub(crate) fn new(
+        network: Arc<Network>,
+        node: Node,
+        adapter: Adapter,
+        layout: Layout,
+        me: usize,
+    ) -> Connector {
+        Connector { network, node: Arc::new(Cancelling(node)), adapter, layout, me }
     }
 
     /// New clients for all servers, beginning with this one.
-    pub(crate) fn clients(&self) -> Vec<Client> {
-        let clients = self.servers.iter().map(|to| self.network.client("clerk", to, Arc::clone(&self.node)));
-        clients.inspect(|client| self.network.enable(client, true)).collect()
+    pub(crate) fn servers(&self) -> Servers {
+        let names = (self.me..self.layout.servers().end).chain(0..self.me).map(|server| server.to_string());
+        let clients = names.map(|to| self.network.client("clerk", &to, Arc::clone(&self.node)));
+        let clients: Vec<Client> = clients.inspect(|client| self.network.enable(client, true)).collect();
+        Servers { layout: self.layout.clone(), clients }
+    }
+
+    pub(crate) fn clerk(&self) -> Box<dyn Clerk> {
+        (self.adapter.clerk)(&self.servers())
     }
 }
 
 /// A clerk that serves one job after the other. Each clerk stays in the service's table of clients for ever,
 /// so it is replaced only after a job was abandoned in it.
-pub(super) struct SharedClerk {
+pub(crate) struct SharedClerk {
     connector: Connector,
-    idle: Option<(Clerk, Arc<Links>)>,
+    idle: Option<(Box<dyn Clerk>, Arc<Links>)>,
 }
 
 impl SharedClerk {
-    pub(super) fn new(connector: Connector) -> SharedClerk {
+    pub(crate) fn new(connector: Connector) -> SharedClerk {
         SharedClerk { connector, idle: None }
     }
 
     /// Runs one operation of the clerk. `if_abandoned` says what it means to stop the job from now on. Blocks
     /// until the operation is done or the job is abandoned.
-    pub(super) fn run<T>(
+    pub(crate) fn run<T>(
         &mut self,
         job: &Arc<Job>,
         if_abandoned: StoreError,
-        operation: impl FnOnce(&mut Clerk) -> T,
+        operation: impl FnOnce(&mut dyn Clerk) -> T,
     ) -> Result<T, StoreError> {
         job.waits(if_abandoned)?;
         let new_links =
-            || Links { network: Arc::clone(&self.connector.network), clients: self.connector.clients() };
+            || Links { network: Arc::clone(&self.connector.network), servers: self.connector.servers() };
         let (clerk, links) = self.idle.take().unzip();
         let links = links.unwrap_or_else(|| Arc::new(new_links()));
         {
@@ -184,9 +228,8 @@ impl SharedClerk {
         }
         RUNNING.set(Some(Arc::clone(job)));
         let done = catch_unwind(AssertUnwindSafe(|| {
-            let new_clerk = || Clerk::new(links.clients.iter().cloned().map(KvClient::new).collect());
-            let mut clerk = clerk.unwrap_or_else(new_clerk);
-            (operation(&mut clerk), clerk)
+            let mut clerk = clerk.unwrap_or_else(|| (self.connector.adapter.clerk)(&links.servers));
+            (operation(&mut *clerk), clerk)
         }));
         RUNNING.set(None);
         let mut state = job.0.lock();

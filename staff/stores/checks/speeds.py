@@ -1,0 +1,63 @@
+"""Measures each lab's store beside that of lab 3: writes a second, and the longest wait of a client during a move.
+
+Needs redis-benchmark. The argument is the number of writes in a round.
+"""
+
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from threading import Event
+
+from servers import ROOT, Connection
+from stores import CHANGES, KEYS, SHARDED, STORES, begin_change, settle, store
+
+WRITES = int(sys.argv[1]) if len(sys.argv) > 1 else 20_000
+ROUNDS = 3
+CLIENTS = 16
+
+
+def writes_per_second(port: int) -> float:
+    """Values have 64 bytes, and there are 1,000 keys."""
+    options = ["-p", str(port), "-t", "set", "-d", "64", "-r", "1000", "-c", str(CLIENTS), "-n", str(WRITES), "--csv"]
+    table = subprocess.run(["redis-benchmark", *options], capture_output=True, text=True, check=True).stdout
+    return float(table.splitlines()[1].split(",")[1].strip('"'))
+
+
+def longest_write(port: int, is_over: Event) -> float:
+    client, longest = Connection(port), 0.0
+    while not is_over.is_set():
+        for key in KEYS:
+            start = time.monotonic()
+            answer = client.ask(f"SET {key} value")
+            assert answer == b"+OK\r\n", answer
+            longest = max(longest, time.monotonic() - start)
+    return longest
+
+
+def longest_wait_during_moves(ports: range) -> float:
+    is_over = Event()
+    with ThreadPoolExecutor(1) as clients:
+        longest = clients.submit(longest_write, ports[0], is_over)
+        try:
+            for _ in CHANGES:
+                begin_change(ports)
+                settle(ports)
+        finally:
+            is_over.set()
+        return longest.result()
+
+
+print("lab   writes a second   beside lab 3   longest wait during a move")
+speeds: dict[str, float] = {}
+for lab in STORES:
+    with tempfile.TemporaryDirectory(dir=ROOT / "target") as temporary, store(lab, Path(temporary)) as all_ports:
+        assert Connection(all_ports[0]).ask("SET elected yes") == b"+OK\r\n"
+        # A client of a sharded store cannot choose the leader, so no store is asked there.
+        port_of_client = next(port for port in all_ports if b"leads:1" not in Connection(port).ask("INFO raft"))
+        speeds[lab] = statistics.median(writes_per_second(port_of_client) for _ in range(ROUNDS))
+        wait = f"{1000 * longest_wait_during_moves(all_ports):.0f} ms" if lab in SHARDED else ""
+        print(f"{lab:<5} {speeds[lab]:>15.0f} {speeds[lab] / speeds['3']:>14.2f} {wait:>28}", flush=True)
