@@ -18,7 +18,7 @@ pub struct Adapter {
     /// Starts a server that holds keys and values.
     pub server: fn(Setup) -> Started,
     /// Does the same on a given Raft. With this function, a server can be replaced.
-    pub server_with_raft: Option<fn(usize, Persister, Option<usize>, StartRaft) -> Started>,
+    pub server_with_raft: Option<WithRaft>,
     pub clerk: fn(&Servers) -> Box<dyn Clerk>,
     pub sharding: Option<Sharding>,
 }
@@ -30,6 +30,9 @@ pub struct Sharding {
     pub server: fn(Setup) -> Started,
     pub controller: fn(&Servers) -> Box<dyn Controller>,
 }
+
+/// Takes a server's id, its disk, its `max_raft_state`, and the function that starts its Raft.
+pub type WithRaft = fn(usize, Persister, Option<usize>, StartRaft) -> Started;
 
 /// Starts a Raft that sends its messages to this channel.
 pub type StartRaft = Box<dyn FnOnce(Sender<ApplyMsg>) -> Raft + Send>;

@@ -56,7 +56,9 @@ use std::time::Duration;
 
 use clap::Parser as _;
 
-pub use adapter::{Adapter, Clerk, Controller, Servers, Setup, Sharding, StartRaft, Started, WriteError};
+pub use adapter::{
+    Adapter, Clerk, Controller, Servers, Setup, Sharding, StartRaft, Started, WithRaft, WriteError,
+};
 use cluster::Cluster;
 pub use disk::format as journal;
 pub use disk::identity::{Identity, Label};

@@ -23,7 +23,7 @@ CLIENTS = 16
 def writes_per_second(port: int) -> float:
     """Values have 64 bytes, and there are 1,000 keys."""
     options = ["-p", str(port), "-t", "set", "-d", "64", "-r", "1000", "-c", str(CLIENTS), "-n", str(WRITES), "--csv"]
-    table = subprocess.run(["redis-benchmark", *options], capture_output=True, text=True, check=True).stdout
+    table = subprocess.check_output(["redis-benchmark", *options], text=True)
     return float(table.splitlines()[1].split(",")[1].strip('"'))
 
 
