@@ -153,7 +153,7 @@ fn await_members(cluster: &mut Cluster) -> Result<(), String> {
 }
 
 /// Blocks until no shard moves. Returns the groups that have joined, or `None` in a store without shards.
-fn await_move(cluster: &mut Cluster) -> Result<Option<Vec<u64>>, String> {
+pub(super) fn await_move(cluster: &mut Cluster) -> Result<Option<Vec<u64>>, String> {
     if !cluster.layout.lab.is_sharded() {
         return Ok(None);
     }

@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 use crate::layout::{Lab, Layout, REPLICAS};
 use crate::ports;
 use crate::redis::client::Client;
-use faults::{CHANGED, OVER, RECOVERY_MAX, REPLACED, cause_faults};
+use faults::{CHANGED, OVER, RECOVERY_MAX, REPLACED, await_move, cause_faults};
 
 const CLIENTS: usize = 8;
 /// Few keys, so that clients meet. A sharded store needs more, so that each move takes some of them along.
@@ -77,7 +77,10 @@ pub(crate) fn run(adapter: Adapter, time: Duration, directory: &Path) -> io::Res
     let (recorder, over, names) = (KvRecorder::new(), AtomicBool::new(false), AtomicU64::new(0));
     // After an operation without an answer, a client continues under a new name.
     let next_name = || names.fetch_add(1, Ordering::Relaxed);
+    // Before the first groups have joined, clients would only keep the controller busy with their queries.
+    let started = await_move(&mut cluster);
     let ended = thread::scope(|scope| {
+        started?;
         for _ in 0..CLIENTS {
             scope.spawn(|| {
                 while !over.load(Ordering::Relaxed) {
