@@ -1,7 +1,7 @@
 // Two checks of a page that is open in a browser: no text overlaps or is cut, and axe finds no barrier.
 import { readFileSync } from "node:fs";
 import type { AxeResults } from "axe-core";
-import type { Page } from "playwright-core";
+import type { Frame, Page } from "playwright-core";
 
 /** Runs in the page. Returns a sentence for each text that overlaps another, leaves its box, or is cut. */
 function findIllegible(): string[] {
@@ -76,6 +76,17 @@ export const illegible = (page: Page): Promise<string[]> => page.evaluate(findIl
 export const hiddenLogs = (page: Page): Promise<string[]> => page.locator(".board .grid .server").evaluateAll(rows => rows
   .filter(row => row.getBoundingClientRect().bottom > row.closest(".board")!.getBoundingClientRect().bottom)
   .map(row => row.querySelector(".label")!.textContent!));
+
+/** The servers, clerks, logs and marks of a lesson's picture that are not wholly on the screen, or lie under something else. */
+export const hiddenParts = (page: Page | Frame): Promise<string[]> => page.locator(".board").evaluate(board => {
+  const isSeen = (part: Element): boolean => {
+    const { left, right, top, bottom } = part.getBoundingClientRect();
+    return [top + 1, bottom - 1].every(y => board.contains(document.elementFromPoint((left + right) / 2, y)));
+  };
+  const parts = [...board.querySelectorAll(".node, .team, .client, .note, .grid .server")];
+  const lacksLabel = board.querySelector(".node.faulty") !== null && board.querySelector(".note.wrong") === null;
+  return [...parts.filter(part => !isSeen(part)).map(part => `"${part.textContent}" is hidden`), ...lacksLabel ? ["the mark has no label"] : []];
+});
 
 const AXE = readFileSync("node_modules/axe-core/axe.min.js", "utf8");
 

@@ -6,7 +6,7 @@ import { after, afterEach, before, describe, test } from "node:test";
 import { inflateSync } from "node:zlib";
 import { type Browser, type Page, chromium } from "playwright-core";
 import type { Contents, Lesson } from "../src/lesson/contents.ts";
-import { barriers, illegible } from "./legibility.ts";
+import { barriers, hiddenParts, illegible } from "./legibility.ts";
 
 const program = process.env["CHROMIUM"];
 const skip = program ? false : "CHROMIUM is not set; no page was opened";
@@ -104,35 +104,85 @@ describe("the player of the lessons", { skip }, () => {
     assert.deepEqual(await rows(), [expected[0], expected[2]]);
   });
 
-  test("a phone scrolls to the question, which begins below the screen", async () => {
+  test("a phone keeps the picture in view while the explanation scrolls", async () => {
     await open("figure-8", { viewport: PHONE });
-    while (!await page.isVisible(".question")) await page.click("#flawed-next");
-    assert.ok(await isOnScreen(".question"));
-    await page.evaluate(() => scrollTo(0, 0));
-    assert.ok(!await isOnScreen(".question"));
-    await page.click("#flawed-next");
-    assert.ok(await isOnScreen(".question"));
+    await answer(0);
+    assert.ok(!await isOnScreen(".box.rule"));
+    await page.locator(".box.rule").scrollIntoViewIfNeeded();
+    assert.deepEqual([await isOnScreen(".box.rule"), await isOnScreen("#flawed-next"), await hiddenParts(page)], [true, true, []]);
+    await page.locator(".board").evaluate(board => { board.style.height = "100px"; });
+    assert.notDeepEqual(await hiddenParts(page), []);
+  });
+
+  test("a reload and the other language keep the tab and the move", async () => {
+    await open("figure-8");
+    await answer(0);
+    for (const tab of ["corrected", "flawed"]) {
+      await page.click(`#tab-${tab}`);
+      const position = () => page.locator(`#${tab} [aria-selected=true]`).getAttribute("id"), expected = await position();
+      await page.reload();
+      assert.equal(await position(), expected);
+      await Promise.all([page.waitForEvent("load"), page.click("#language")]);
+      assert.equal(await position(), expected);
+    }
+  });
+
+  test("a double click skips neither the harm nor the run with the rule", async () => {
+    await open("one-vote");
+    await answer(0);
+    await page.dblclick("#flawed-next");
+    assert.ok(await page.isVisible(".box.harm"));
+    await page.dblclick("#flawed-next", { delay: 100, position: { x: 10, y: 10 } });
+    assert.ok(await page.isVisible(".box.outcome"));
+    assert.match(page.url(), /lesson=one-vote/);
+  });
+
+  test("a look at the answer is no answer, and does not erase one", async () => {
+    const tallyAfterLook = async () => {
+      await open("one-vote");
+      await page.keyboard.press("End");
+      await page.getByRole("button", { name: "without a guess" }).click();
+      await open("");
+      return page.locator("h2 .tally").first().innerText();
+    };
+    assert.match(await tallyAfterLook(), /^0 of/);
+    await open("one-vote");
+    await answer(0);
+    assert.match(await tallyAfterLook(), /^1 of/);
+  });
+
+  test("the lessons of the path begin with the words that they need", async () => {
+    const needed = {
+      "one-vote": ["RequestVote", "votedFor", "index", "nextIndex", "matchIndex", "figures and sections"],
+      "commit-index": ["commitIndex", "apply", "state machine"],
+      "repeated-requests": ["clerk", "state machine", "put, append, get"],
+    };
+    for (const [lesson, words] of Object.entries(needed)) {
+      await open(lesson);
+      const explained = await page.locator(".glossary dt:visible").allTextContents();
+      assert.deepEqual([...words, "shard"].filter(word => !explained.includes(word)), ["shard"], lesson);
+    }
   });
 
   for (const [name, viewport, language] of [["a phone in English", PHONE, "en"], ["a laptop in Chinese", LAPTOP, "zh"]] as const) {
-    test(`each lesson shows its question, answer, harm and outcome whole and legible, on ${name}`, async () => {
+    test(`each lesson shows its whole cluster with the question, the answer, the harm and the outcome, on ${name}`, async () => {
       const faults: string[] = [];
       for (const lesson of ALL) {
         const check = async (box: string) => {
-          const found = await illegible(page);
+          const found = [...await illegible(page), ...await hiddenParts(page)];
           if (!await isOnScreen(box)) found.push("it is not on the screen");
           if ((await text("body")).includes("`")) found.push("there is a backtick");
           faults.push(...found.map(fault => `${lesson}, ${box}: ${fault}`));
         };
         await open(lesson, { viewport, language });
         await page.keyboard.press("End");
-        await check(".box.question");
+        await check(".question .asked");
         await answer(part<Lesson>(lesson).right === 0 ? 1 : 0);
-        await check(".box.answer");
+        await check(".answer .right");
         await page.keyboard.press("End");
         await check(".box.harm");
         await page.locator("#flawed-next").press("Enter");
-        await page.waitForSelector("#corrected");
+        await page.waitForSelector("#corrected-next");
         await page.keyboard.press("End");
         await check(".box.outcome");
       }

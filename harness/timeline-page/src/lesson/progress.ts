@@ -10,8 +10,10 @@ export function predictionOf(lesson: string): string | undefined {
   try { return localStorage.getItem(keyOf(lesson)) ?? undefined; } catch { return undefined; }
 }
 
+/** A look at the answer does not replace an earlier prediction. */
 export function keepPrediction(lesson: string, choice: string): void {
+  if (choice === NO_GUESS && isAnswered(lesson)) return;
   try { localStorage.setItem(keyOf(lesson), choice); } catch { /* The lesson works without it. */ }
 }
 
-export const isAnswered = (lesson: string): boolean => predictionOf(lesson) !== undefined;
+export const isAnswered = (lesson: string): boolean => (predictionOf(lesson) ?? NO_GUESS) !== NO_GUESS;

@@ -15,10 +15,10 @@ export const ruleBox = ({ rule, paper }: Lesson): HTMLElement =>
 
 const letter = (position: number): HTMLElement => h("b", { class: "letter" }, String.fromCharCode(65 + position));
 
-export function questionBox({ question, choices }: Lesson, predict: (choice: string) => void): HTMLElement {
+export function questionBox({ flaw, question, choices }: Lesson, predict: (choice: string) => void): HTMLElement {
   const buttons = choices.map((choice, position) =>
     h("button", { class: "choice", click: () => predict(choice.text) }, letter(position), h("span", {}, ...withCode(chosen(choice)))));
-  return box("question", tr`Predict what happens`, paragraph(question, "asked"), ...buttons,
+  return box("question", tr`Predict what happens`, paragraph(flaw), paragraph(question, "asked"), h("div", { class: "choices" }, ...buttons),
     h("button", { class: "line no-guess", click: () => predict(NO_GUESS) }, tr`Show me, without a guess`));
 }
 

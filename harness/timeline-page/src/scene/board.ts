@@ -14,7 +14,7 @@ import { operations } from "./operations.ts";
 const STAGE_MIN = 230, CROWDED_STAGE_MIN = 290, STAGE_MAX = 400;
 /** Room for the legend and the caption below the logs. They vary between frames, and the picture must not. */
 const BELOW_LOGS = 72;
-/** Below this width the ring has no room at its sides, so it needs all the height. */
+/** Below this width the ring has no room at its sides, so it takes more height, if the board can grow. */
 const NARROW = 480;
 
 export class Board {
@@ -42,7 +42,8 @@ export class Board {
     if (showsLogs) this.showLogs(picture, width); else refill(this.below, ...operations(run, frame, frames));
     const used = showsLogs ? this.below.firstElementChild!.clientHeight + BELOW_LOGS : 190;
     const least = run.servers.length > 5 || !showsLogs ? CROWDED_STAGE_MIN : STAGE_MIN;
-    const left = width < NARROW ? least + 90 : this.element.clientHeight - used - 24;
+    const canGrow = getComputedStyle(this.element).overflowY === "visible";
+    const left = width < NARROW && canGrow ? least + 90 : this.element.clientHeight - used - 24;
     refill(this.spare, drawCluster(this.stage, { width, height: Math.min(Math.max(left, least), STAGE_MAX) }, picture));
   }
 

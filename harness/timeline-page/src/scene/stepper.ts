@@ -28,8 +28,10 @@ export interface Guide {
   sequel?: Sequel;
   /** The position of a frame with an open question. No later frame is shown until the question is answered. */
   gate?: () => number | undefined;
-  /** Whether the page scrolls with each frame: to the boxes of the class `essential` beside it, or else to the picture. */
+  /** Whether the picture and the explanation share the screen, however small it is. */
   isLesson?: boolean;
+  /** Called with each new address of the page. */
+  moved?: (address: string) => void;
 }
 
 export class Stepper implements View {
@@ -41,7 +43,6 @@ export class Stepper implements View {
   private readonly footer = h("div", { class: "footer" });
   private position: number;
   private furthest: number;
-  private hasAppeared = false;
 
   constructor(private readonly guide: Guide) {
     const wanted = Number(new URLSearchParams(location.hash.slice(1)).get(guide.id) ?? NaN) - 1;
@@ -57,26 +58,25 @@ export class Stepper implements View {
   go(wanted: number): void {
     if (!this.guide.frames[wanted] || wanted === this.position) return;
     const position = this.allowed(wanted);
-    if (position === this.position) return this.present(true);
+    if (position === this.position) return this.focus();
     const isForward = position > this.position;
     this.position = position;
     this.furthest = Math.max(this.furthest, position);
-    rewriteAddress(`#${this.guide.id}=${position + 1}`);
+    this.writeAddress();
     this.show(isForward);
     this.aside.scrollTop = 0;
-    this.present(false);
   }
 
-  /** On a phone, the explanation lies below the picture, while Next is always in reach. */
-  present(takesFocus: boolean): void {
-    if (!this.guide.isLesson) return;
-    const boxes = [...this.aside.querySelectorAll<HTMLElement>(".essential")];
-    // The caption and the footer stick to the edges of a narrow window.
-    this.aside.style.setProperty("--covered", `${this.now.offsetHeight + 4}px ${this.footer.offsetHeight + 4}px`);
-    if (boxes.length === 0) scrollTo(0, 0);
-    if (takesFocus) (this.aside.querySelector<HTMLElement>(".question") ?? boxes[0])?.focus({ preventScroll: true });
-    // If they do not all fit, the first one wins.
-    for (const element of boxes.reverse()) element.scrollIntoView({ block: "nearest" });
+  writeAddress(): void {
+    const address = `#${this.guide.id}=${this.position + 1}`;
+    rewriteAddress(address);
+    this.guide.moved?.(address);
+  }
+
+  /** Gives the keyboard to the first box of a lesson, which has the question or the answer. */
+  focus(): void {
+    this.aside.scrollTop = 0;
+    this.aside.querySelector<HTMLElement>(".box")?.focus({ preventScroll: true });
   }
 
   key({ key, target }: KeyboardEvent): boolean {
@@ -98,15 +98,16 @@ export class Stepper implements View {
     refill(this.now, ...withCode(capitalized(frame.text)), ...(frame.effects ?? []).map(effect => h("small", {}, ...withCode(capitalized(effect)))));
     this.list.show(hidesLater ? frames.slice(0, this.furthest + 1) : frames, position);
     this.board.show({ run, frame, frames, waiting: this.waiting(frame), isNew, hidesLater });
-    if (!this.hasAppeared) this.present(false);
-    this.hasAppeared = true;
   }
 
   private next(): HTMLElement {
     const { id, frames, sequel, gate } = this.guide, forward = gate?.() === this.position ? tr`Predict first` : tr`Next →`;
-    const { label, go } = this.position + 1 < frames.length ? { label: forward, go: () => this.go(this.position + 1) }
+    const isLast = this.position === frames.length - 1;
+    const { label, go } = !isLast ? { label: forward, go: () => this.go(this.position + 1) }
       : sequel ?? { label: tr`↺ Step through from the start`, go: () => this.go(0) };
-    return h("button", { id: `${id}-next`, class: "primary", "aria-disabled": String(frames.length === 1), click: go }, label);
+    // The second half of a double click must not leave a last frame that the reader has not seen yet.
+    const click = (event: Event): void => { if (!isLast || (event as MouseEvent).detail < 2) go(); };
+    return h("button", { id: `${id}-next`, class: "primary", "aria-disabled": String(frames.length === 1), click }, label);
   }
 
   private count({ label }: Frame): string {

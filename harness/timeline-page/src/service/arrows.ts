@@ -45,5 +45,6 @@ export function arrows(stage: HTMLElement, elements: Map<Party, HTMLElement>, ca
     const middle = between(from, to, 0.5), control = isArc ? { x: middle.x, y: middle.y - 2 * (ARC + offset * 9) } : middle;
     return arrow(style === "reply" ? [to, control, from] : [from, control, to], way, style);
   }));
-  return svg("svg", { class: "links", "aria-hidden": "true" }, ...drawn);
+  // The boxes were measured on the screen, where a lesson may show the stage smaller.
+  return svg("svg", { class: "links", viewBox: `0 0 ${origin.width} ${origin.height}`, "aria-hidden": "true" }, ...drawn);
 }
