@@ -1,4 +1,4 @@
-// Takes the pictures of the documentation: `make screenshots`.
+// Takes the pictures of the documentation in both languages: `make screenshots`.
 //
 // They show real runs. staff/mutants/picture_logs records their logs in docs/runs, and says which
 // test, seed and known bug each log has. A new recording has other times, so positions are found by their events.
@@ -11,7 +11,8 @@ import { type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
 import { type Line, type LineOf, parse } from "../src/log.ts";
 import { animate } from "./animation.ts";
-import { ROOT, press, start } from "./player.ts";
+import { ROOT, idle, press, start } from "./player.ts";
+import { savePng } from "./png.ts";
 import { pageOf } from "./script.ts";
 
 declare const window: { timeline: Timeline };
@@ -110,6 +111,7 @@ const WIDTH = 1180;
 const DIST = "harness/timeline-page/dist";
 const program = process.env["CHROMIUM"], [target, ...names] = process.argv.slice(2);
 if (!program || !target) throw new Error("usage: CHROMIUM=program node build/pictures.mjs DIRECTORY [NAME...]");
+const editions = { en: target, zh: join(target, "../zh/images") };
 const isWanted = (name: string): boolean => names.length === 0 || names.includes(name);
 
 /** Notes the files from which a picture was made, so that a test of labdocs sees when one changes. */
@@ -125,7 +127,8 @@ function noteSources(list: string, picture: string, sources: string[]): void {
 const folder = mkdtempSync(join(tmpdir(), "pictures-")), sourceList = join(target, "sources.txt");
 const browser = await chromium.launch({ executablePath: program, args: ["--no-sandbox", "--disable-lcd-text", "--font-render-hinting=none"] });
 try {
-  for (const { name, log, folder: logs = "docs/runs", at, isOfFailure, without, act, downTo, only, height, width = WIDTH, scale = 1 } of PICTURES) {
+  for (const picture of PICTURES) for (const [language, edition] of Object.entries(editions)) {
+    const { name, log, folder: logs = "docs/runs", at, isOfFailure, without, act, downTo, only, height, width = WIDTH, scale = 1 } = picture;
     if (!isWanted(name)) continue;
     const file = join(folder, `${name}.html`);
     const plain = `${logs}/${log}.ndjson`, source = existsSync(join(ROOT, plain)) ? plain : `${plain}.gz`;
@@ -133,20 +136,19 @@ try {
     const recorded = (source === plain ? stored : gunzipSync(stored)).toString();
     writeFileSync(file, pageOf(recorded));
     const page = await browser.newPage({ viewport: { width, height: height ?? 780 }, deviceScaleFactor: scale });
-    await page.goto(`file://${file}${at?.(parse(recorded).lines) ?? ""}`);
+    await page.goto(`file://${file}?lang=${language}${at?.(parse(recorded).lines) ?? ""}`);
     await page.waitForSelector("#view > *");
     if (!isOfFailure && await page.isVisible(".scene")) await page.click("#tab-timeline");
     if (!isOfFailure) await page.waitForFunction(() => window.timeline !== undefined);
     if (without) await page.locator(without).evaluateAll(parts => parts.forEach(part => part.style.display = "none"));
     await act?.(page);
     await nextFrame(page);
-    const path = join(target, `${name}.png`);
     const down = downTo && await page.locator(downTo).boundingBox();
-    const picture = only !== undefined ? await page.locator(only).screenshot({ path })
-      : await page.screenshot(down ? { path, clip: { x: 0, y: 0, width, height: down.y + down.height } } : { path });
-    console.log(`${path}: ${Math.ceil(picture.length / 1000)} kB`);
+    const screenshot = only !== undefined ? await page.locator(only).screenshot()
+      : await page.screenshot(down ? { clip: { x: 0, y: 0, width, height: down.y + down.height } } : {});
+    savePng(join(edition, `${name}.png`), screenshot);
     noteSources(sourceList, `${name}.png`, [source, `${DIST}/page.html`]);
-    if (name === "counterexample") {
+    if (name === "counterexample" && language === "en") {
       await page.setViewportSize({ width: WIDTH, height: 700 });
       await nextFrame(page);
       await animate(page, join(target, `${name}.gif`));
@@ -159,7 +161,10 @@ try {
     const player = await start(browser, process.env["CARGO_LAB"]!, "--exercise", "figure-7");
     await press(player.page, ["d", "append 0 -> 1"], ["d"], ["d"], ["d"]);
     for (const follower of [3, 2, 6]) await press(player.page, ["d", `append 0 -> ${follower}`], ["d"]);
-    await player.page.screenshot({ path: join(target, "play.png"), animations: "disabled" });
+    savePng(join(editions.en, "play.png"), await player.page.screenshot({ animations: "disabled" }));
+    await player.page.goto(`${player.address}?lang=zh`);
+    await idle(player.page);
+    savePng(join(editions.zh, "play.png"), await player.page.screenshot({ animations: "disabled" }));
     noteSources(sourceList, "play.png", [`${DIST}/play.html`]);
     await player.close();
   }

@@ -36,3 +36,30 @@ pub(crate) fn renewed(text: &str, language: Language) -> Result<String, String> 
     }
     Ok(format!("{intro}{MARK}\n{}", lists.concat()))
 }
+
+/// The names of the rules whose pages link to a lesson. Each lesson must have one.
+pub(crate) fn of_lesson(lesson: &str) -> Result<Vec<String>, String> {
+    let link = format!("(../lessons/{lesson}.md)");
+    let mut rules = Vec::new();
+    for page in files(&path(Language::English).with_extension(""), "md") {
+        let id = page.file_stem().unwrap_or_default().to_string_lossy();
+        if fs::read_to_string(&page).map_err(|error| format!("{id}: {error}"))?.contains(&link) {
+            rules.push(id.into_owned());
+        }
+    }
+    if rules.is_empty() {
+        return Err(format!("no page in docs/rules links to the lesson {lesson}"));
+    }
+    Ok(rules)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lesson_has_the_rules_that_link_to_it() {
+        assert_eq!(of_lesson("one-vote").unwrap(), ["one-leader-per-term", "one-vote-per-term"]);
+        assert!(of_lesson("vote").unwrap_err().contains("no page"));
+    }
+}

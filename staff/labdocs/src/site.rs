@@ -19,19 +19,6 @@ pub fn with_site_text(text: &str) -> String {
     shown
 }
 
-/// The beginning of a comment with the address of a lesson in the player.
-pub(crate) const PLAYER_MARK: &str = "<!-- player: ";
-
-/// A lesson's finished page with the player in place of its comment. If mdbook saw the player, it would also put all of
-/// them on the page for printing.
-pub fn with_player(html: &str) -> String {
-    let mark =
-        html.split_once(PLAYER_MARK).and_then(|(before, rest)| Some((before, rest.split_once(" -->")?)));
-    let Some((before, (address, after))) = mark else { return html.to_owned() };
-    let style = "width: 100%; height: 85vh; border: 1px solid #8888; border-radius: 8px";
-    format!(r#"{before}<iframe src="{address}" title="Raft" style="{style}"></iframe>{after}"#)
-}
-
 /// Adds a link to the other language's edition of the page below its title.
 pub fn with_link_below_title(text: &str, words: &str, target: &str) -> String {
     let (title, rest) = text.split_once('\n').unwrap_or((text, ""));
@@ -115,14 +102,6 @@ mod tests {
         let text = "# A\n\n<!-- Made. -->\n<!-- site: [See\nit](runs/a.html). -->\n\nb\n";
         assert_eq!(with_site_text(text), "# A\n\n<!-- Made. -->\n[See\nit](runs/a.html).\n\nb\n");
         assert_eq!(with_link_below_title("# A\n\nb\n", "中文", "zh/a.md"), "# A\n\n[中文](zh/a.md)\n\nb\n");
-    }
-
-    #[test]
-    fn the_player_takes_the_place_of_its_comment() {
-        let page = with_player("<p>a</p><!-- player: player.html?lesson=a --><p>b</p>");
-        assert!(page.starts_with(r#"<p>a</p><iframe src="player.html?lesson=a" "#), "{page}");
-        assert!(page.ends_with("</iframe><p>b</p>"), "{page}");
-        assert_eq!(with_player("<p>a</p>"), "<p>a</p>");
     }
 
     #[test]

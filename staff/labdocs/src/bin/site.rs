@@ -13,12 +13,12 @@ use std::process::{Command, ExitCode};
 
 use lab::starter::Files;
 use labdocs::redirects::Redirects;
-use labdocs::site::{broken_links, with_link_below_title, with_player, with_site_text};
+use labdocs::site::{broken_links, with_link_below_title, with_site_text};
 use labdocs::site_files;
 use labdocs::site_map::{
     BESIDE_CRATES, CHINESE, in_chinese, link, site_path, with_site_links, without_links_to_missing,
 };
-use labdocs::workspace::{files, root};
+use labdocs::workspace::root;
 
 /// A run that the site shows on a timeline page.
 struct Example {
@@ -85,14 +85,12 @@ fn build(folder: &str) -> Result<Vec<String>, Box<dyn Error>> {
     let mut redirects = Redirects::read()?;
     redirects.keep_pages(|page| shown.contains_key(page));
     for edition in ["", CHINESE] {
+        copy_theme(&source.join(edition))?;
         book(
             &source.join(edition),
             &site.join(edition),
             &serde_json::to_string(&redirects.of_book(edition)?)?,
         )?;
-    }
-    for page in ["lessons", "zh/lessons"].into_iter().flat_map(|folder| files(&site.join(folder), "html")) {
-        fs::write(&page, with_player(&fs::read_to_string(&page)?))?;
     }
     for run in &EXAMPLES {
         write_page(run, &site)?;
@@ -119,6 +117,17 @@ fn write_books(shown: &Files, source: &Path) -> Result<(), Box<dyn Error>> {
             Some("html" | "png" | "toml") => fs::write(file, contents)?,
             _ => {}
         }
+    }
+    Ok(())
+}
+
+/// Gives a book our additions to mdbook's theme: the embedded player, the Chinese search, and drawings that fit a phone.
+fn copy_theme(book: &Path) -> std::io::Result<()> {
+    let theme = book.join("theme");
+    fs::create_dir(&theme)?;
+    for file in fs::read_dir(root().join("staff/labdocs/theme"))? {
+        let file = file?;
+        fs::copy(file.path(), theme.join(file.file_name()))?;
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use lab::course::steps::Language;
 use super::door::Door;
 use super::recording::Sentence;
 use super::{Lesson, PLAYER, Texts};
-use crate::site::PLAYER_MARK;
+use crate::rules;
 
 /// The comment after which the index is generated.
 const MARK: &str =
@@ -18,7 +18,7 @@ const MARK: &str =
 
 /// The words around the texts of a lesson.
 struct Frame {
-    /// The way from a page to the pictures and the player, and the end of the player's address.
+    /// The way from a page to the player, and the end of the player's address.
     directory: &'static str,
     query: &'static str,
     table_head: &'static str,
@@ -34,6 +34,8 @@ struct Frame {
     harm: &'static str,
     rule: &'static str,
     with_rule: &'static str,
+    /// The words before the links to the rules that the tests check.
+    checked_as: &'static str,
     own_code: &'static str,
     /// The punctuation after the letter of a choice, after the right one, and around the rule's location.
     after_letter: &'static str,
@@ -56,6 +58,7 @@ const ENGLISH: Frame = Frame {
     harm: "**The harm.** ",
     rule: "**The rule.** ",
     with_rule: "With the rule",
+    checked_as: "The tests check this as: ",
     own_code: "On your own code",
     after_letter: ". ",
     full_stop: ". ",
@@ -77,6 +80,7 @@ const CHINESE: Frame = Frame {
     harm: "**后果**：",
     rule: "**规则**：",
     with_rule: "遵守规则时",
+    checked_as: "测试中对应的规则：",
     own_code: "用你自己的代码试试",
     after_letter: "．",
     full_stop: "。",
@@ -119,15 +123,15 @@ pub(super) fn page(lesson: &Lesson, language: Language) -> Result<String, String
         ('A'..).zip(&texts.choices).map(|(letter, choice)| format!("- **{letter}**{after_letter}{choice}"));
     let right = ('A'..).nth(source.right - 1).unwrap_or('?');
     let player = format!("{directory}{PLAYER}?lesson={name}{query}");
+    let rules = Vec::from_iter(rules::of_lesson(name)?.iter().map(|id| format!("[{id}](../rules/{id}.md)")));
     let paragraphs = [
         format!("# {}", texts.title),
         format!("<!-- Made from docs/lessons/sources/{name}.toml by `make generate`. -->"),
         format!("[{}]({player}) · [{}](README.md)", frame.player, frame.index),
-        format!("{PLAYER_MARK}{player} -->"),
         format!("## {}", frame.without_rule),
         texts.flaw.clone(),
         list(&setup),
-        format!("![{}]({directory}{name}.png)", frame.picture),
+        format!("![{}]({name}.png)", frame.picture),
         format!("{}{}", frame.predict, texts.question),
         Vec::from_iter(choices).join("\n"),
         format!("<details>\n<summary>{}</summary>", frame.fold),
@@ -136,6 +140,7 @@ pub(super) fn page(lesson: &Lesson, language: Language) -> Result<String, String
         format!("### {}", frame.with_rule),
         format!("{}{}{}", frame.rule, texts.rule, location.unwrap_or_default()),
         texts.outcome.clone(),
+        format!("{}{}", frame.checked_as, rules.join(" · ")),
         "</details>".to_owned(),
         lesson.where_playable(&format!("## {}\n\n```sh\n{}\n```", frame.own_code, lesson.command())),
     ];
@@ -187,6 +192,18 @@ mod tests {
                 for answer in [&texts.rule, &texts.explanation, &texts.harm, &texts.outcome] {
                     assert!(folded.contains(answer) && !open.contains(answer), "{answer}\n{page}");
                 }
+            }
+        }
+    }
+
+    #[test]
+    fn the_contents_list_each_lesson_by_its_title() {
+        for language in [English, Chinese] {
+            let path = super::super::directory(language).with_file_name("SUMMARY.md");
+            let contents = std::fs::read_to_string(&path).unwrap();
+            for lesson in Lesson::all().unwrap() {
+                let line = format!("- [{}](lessons/{}.md)", lesson.texts(language).title, lesson.name);
+                assert!(contents.contains(&line), "{} lacks {line}", path.display());
             }
         }
     }
