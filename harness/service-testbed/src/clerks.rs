@@ -14,18 +14,16 @@ use test_runner::events::Endpoint;
 use test_runner::{Node, Rule, Run, Subject, TestName, count, observe, rules, seconds, servers, thousands};
 
 use crate::deferred::Deferred;
-use crate::history::{Answer, ClerkHistory, ClerkLog, Recordable};
+use crate::history::{ClerkHistory, ClerkLog, ClerkResult, Recordable};
 use crate::hosts::{Host, Hosts};
 use crate::network::SharedNetwork;
 use crate::recent_calls::RecentCalls;
 use crate::testbed::Testbed;
-use crate::watchdog::{PATIENCE, Pending, Watchdog};
+use crate::watchdog::{PATIENCE, PendingOperation, Watchdog};
 use crate::wording::call_text;
 
 /// Number of waiting clerks that a report names.
 const CLERKS_NAMED: usize = 5;
-/// Number of waiting clerks whose calls a report lists.
-const CLERKS_DETAILED: usize = 2;
 
 /// The clerks of a service whose answers must fit the model `M`.
 pub struct Clerks<M: Recordable> {
@@ -43,7 +41,7 @@ pub struct Clerks<M: Recordable> {
 
 struct Operations<I> {
     /// The operations that have not returned, by clerk.
-    waiting: BTreeMap<usize, (I, Pending)>,
+    waiting: BTreeMap<usize, (I, PendingOperation)>,
     /// Number of operations that have returned.
     done: u64,
 }
@@ -63,7 +61,7 @@ impl<M: Recordable> Clerks<M> {
             run: run.clone(),
             network: SharedNetwork::of(testbed.cluster()),
             hosts: testbed.hosts().clone(),
-            history: ClerkHistory::new(testbed, name, |_| None),
+            history: ClerkHistory::new(testbed, name),
             calls: RecentCalls::watch(run, testbed.network(), |caller, _| caller.clerk()),
             watchdog: Watchdog::start(run),
             operations: Mutex::new(Operations { waiting: BTreeMap::new(), done: 0 }),
@@ -98,15 +96,20 @@ impl<M: Recordable> Clerks<M> {
     /// they show nothing.
     pub fn why_unanswered(&self) -> String {
         let longest = observe(|| self.waiting().first().map(|(clerk, ..)| *clerk));
-        let why = longest.and_then(|clerk| self.calls.why_unanswered(clerk, Endpoint::Clerk(clerk)));
+        longest.map_or_else(String::new, |clerk| self.why_waiting(clerk))
+    }
+
+    fn why_waiting(&self, clerk: usize) -> String {
+        let why = observe(|| self.calls.why_unanswered(clerk, &clerk_name(clerk)));
         why.map_or_else(String::new, |why| format!(": {why}"))
     }
 
     /// The waiting clerks with their operations, beginning with the longest wait. Call it as an observer.
-    fn waiting(&self) -> Vec<(usize, String, Pending)> {
+    fn waiting(&self) -> Vec<(usize, String, PendingOperation)> {
         let operations = self.operations.lock();
-        let describe =
-            |(&clerk, (input, pending)): (_, &(_, Pending))| (clerk, call_text::<M>(input), *pending);
+        let describe = |(&clerk, (input, pending)): (_, &(_, PendingOperation))| {
+            (clerk, call_text::<M>(input), *pending)
+        };
         let mut waiting: Vec<_> = operations.waiting.iter().map(describe).collect();
         waiting.sort_by_key(|(.., pending)| pending.since);
         waiting
@@ -122,12 +125,9 @@ impl<M: Recordable> Clerks<M> {
         }
     }
 
-    fn overdue(&self, clerk: usize, input: &M::Input, pending: Pending) -> String {
+    fn overdue(&self, clerk: usize, input: &M::Input, pending: PendingOperation) -> String {
         let (operation, name) = (call_text::<M>(input), clerk_name(clerk));
-        let why = self
-            .calls
-            .why_unanswered(clerk, Endpoint::Clerk(clerk))
-            .map_or_else(String::new, |why| format!(": {why}"));
+        let why = self.why_waiting(clerk);
         let (place, limit) = (pending.shown_place(", called at ", ","), PATIENCE.as_secs());
         format!("{operation} of {name}{place} has not returned within {limit} s{why}")
     }
@@ -142,7 +142,7 @@ impl<M: Recordable> Subject for Clerks<M> {
         }
         observe(|| {
             let (waiting, mut out) = (self.waiting(), String::new());
-            for (rank, (clerk, operation, pending)) in waiting.iter().take(CLERKS_NAMED).enumerate() {
+            for (clerk, operation, pending) in waiting.iter().take(CLERKS_NAMED) {
                 let _ = writeln!(
                     out,
                     "{} waits for {operation} since {}{}{}",
@@ -151,9 +151,6 @@ impl<M: Recordable> Subject for Clerks<M> {
                     pending.shown_place(" (", ")"),
                     self.cut_links(*clerk)
                 );
-                if rank < CLERKS_DETAILED {
-                    out += &self.calls.report(*clerk);
-                }
             }
             if waiting.len() > CLERKS_NAMED {
                 let _ = writeln!(out, "(and {})", count(waiting.len() - CLERKS_NAMED, "more clerk"));
@@ -201,7 +198,7 @@ impl<M: Recordable> Clerk<M> {
     /// Runs `operation`, which executes `input` with the student's clerk, and records it with its answer.
     /// Fails the run if it has not returned within [`PATIENCE`] after the test's last fault.
     #[track_caller]
-    pub fn execute(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
+    pub fn execute(&self, input: &M::Input, operation: impl FnOnce() -> ClerkResult<M>) -> ClerkResult<M> {
         self.execute_boxed(input, Box::new(operation))
     }
 
@@ -209,11 +206,11 @@ impl<M: Recordable> Clerk<M> {
     pub(crate) fn execute_boxed(
         &self,
         input: &M::Input,
-        operation: Box<dyn FnOnce() -> Answer<M> + '_>,
-    ) -> Answer<M> {
+        operation: Box<dyn FnOnce() -> ClerkResult<M> + '_>,
+    ) -> ClerkResult<M> {
         let (clerks, number) = (&self.clerks, self.number());
         clerks.run.check_on();
-        let pending = Pending { since: clerks.run.elapsed(), place: Location::caller() };
+        let pending = PendingOperation { since: clerks.run.elapsed(), place: Location::caller() };
         observe(|| drop(clerks.operations.lock().waiting.insert(number, (input.clone(), pending))));
         let (all, asked) = (clerks.clone(), input.clone());
         let message = move |pending| all.overdue(number, &asked, pending);
@@ -230,7 +227,7 @@ impl<M: Recordable> Clerk<M> {
 
 impl<M: Recordable> Drop for Clerk<M> {
     fn drop(&mut self) {
-        // If the clerk's thread fails the test, the report must still list the clerk's calls.
+        // If the clerk's thread fails the test, the report must still describe the clerk's calls.
         if !thread::panicking() {
             self.clerks.calls.forget(self.number());
         }

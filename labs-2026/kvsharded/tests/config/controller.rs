@@ -16,7 +16,7 @@ use labtest::{Limit, Task, TestName, no_preempt, observe, rules};
 use parking_lot::Mutex;
 use service_testbed::play::tell_wrong_answer;
 use service_testbed::shards::show_owners;
-use service_testbed::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
+use service_testbed::{Endpoint, PendingOperation, RecentCalls, Testbed, Watchdog};
 
 use super::adapter::connections;
 use super::limits::CONTROLLER_RETURN;
@@ -79,8 +79,9 @@ impl Controllers {
         no_preempt(|| f(&mut self.published.lock()))
     }
 
-    fn last_calls(&self) -> String {
-        format!("The last calls of controllers:\n{}", self.calls.report(()))
+    /// The outcome of the last calls of controllers, as a further line. Empty if they show nothing.
+    fn why_unanswered(&self) -> String {
+        self.calls.why_unanswered((), "a controller").map_or_else(String::new, |why| format!("\n{why}"))
     }
 }
 
@@ -267,9 +268,11 @@ impl TestController {
             return call(&mut self.controller);
         }
         let (all, operation) = (self.cfg.controllers.clone(), format!("{}'s {function}", self.name));
-        let message = move |pending: Pending| {
-            pending
-                .overdue(&operation, &format!("every group that it needs is running.\n{}", all.last_calls()))
+        let message = move |pending: PendingOperation| {
+            pending.overdue(
+                &operation,
+                &format!("every group that it needs is running.{}", all.why_unanswered()),
+            )
         };
         self.cfg.controllers.watchdog.call(&rules::CHANGES_FINISH, message, || call(&mut self.controller))
     }
@@ -334,8 +337,8 @@ impl Background {
     pub(crate) fn must_return(&self, limit: Limit, why: &str) {
         self.cfg.check_under(&rules::CHANGES_FINISH, self.cfg.finishes(&self.task, limit), || {
             self.cfg.suspect(&Suspect::Waiting(self.name.clone()));
-            let calls = self.cfg.controllers.last_calls();
-            format!("{} has not returned within {limit}, although {why}.\n{calls}", self.name)
+            let calls = self.cfg.controllers.why_unanswered();
+            format!("{} has not returned within {limit}, although {why}.{calls}", self.name)
         });
     }
 

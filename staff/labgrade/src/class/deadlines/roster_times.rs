@@ -3,32 +3,34 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use chrono::{DateTime, Datelike as _, FixedOffset, NaiveTime, Timelike as _};
+use jiff::civil::Time;
+use jiff::tz::Offset;
 
 use super::late::Deadline;
 use crate::class::roster::columns::{EXTENSION_WORDS, mentions};
-use crate::class::roster::dates::{self, Time};
+use crate::class::roster::dates::{self, CellTime};
 use crate::class::roster::lengths::{Length, Unit, length};
 use crate::class::roster::lists::listed;
 use crate::class::roster::{Roster, plain};
+use crate::support::moment::Moment;
 
 /// Times by student, as an index into the roster. They have the offset of the course's clocks, or 0 without a deadline.
-pub(crate) type Times = BTreeMap<usize, DateTime<FixedOffset>>;
+pub(crate) type Times = BTreeMap<usize, Moment>;
 
 /// One minute after midnight. The minute before still belongs to a deadline at 23:59 with a minute of grace.
-const START_OF_DAY: NaiveTime = NaiveTime::from_hms_opt(0, 1, 0).unwrap();
+const START_OF_DAY: Time = Time::constant(0, 1, 0, 0);
 /// The last minute of a day.
-const END_OF_DAY: NaiveTime = NaiveTime::from_hms_opt(23, 59, 0).unwrap();
+const END_OF_DAY: Time = Time::constant(23, 59, 0, 0);
 
 /// Reads the times of a roster. A cell that cannot be read is an error if its student has a submission.
-pub(crate) struct Reader<'a> {
+pub(crate) struct TimeReader<'a> {
     pub(crate) roster: &'a Roster,
     pub(crate) deadline: Option<&'a Deadline>,
     /// The students who have a submission.
     pub(crate) graded: BTreeSet<usize>,
 }
 
-impl Reader<'_> {
+impl TimeReader<'_> {
     /// The ends of extensions by column: from Moodle's status, and from the column for them.
     pub(crate) fn extensions(&self) -> io::Result<BTreeMap<usize, Times>> {
         let mut columns = BTreeMap::new();
@@ -40,14 +42,16 @@ impl Reader<'_> {
         if let Some(column) = self.roster.extensions.filter(|column| !columns.contains_key(column)) {
             columns.insert(column, self.lengths_or_ends(column, deadline)?);
         }
-        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != deadline.due()));
+        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != deadline.due));
         Ok(columns)
     }
 
     /// Reads new deadlines. A date alone has the time of day of the policy's.
     fn ends(&self, column: usize, cells: &[(usize, &str)], deadline: &Deadline) -> io::Result<Times> {
-        let end = |Time { date, clock, moment, .. }| {
-            moment.unwrap_or_else(|| deadline.end_at(date.and_time(clock.unwrap_or(deadline.due().time()))))
+        let end = |CellTime { date, clock, moment, .. }| {
+            moment.unwrap_or_else(|| {
+                deadline.end_at(date.to_datetime(clock.unwrap_or(deadline.due.local().time())))
+            })
         };
         Ok(self.read(column, cells)?.into_iter().map(|(student, time)| (student, end(time))).collect())
     }
@@ -68,7 +72,7 @@ impl Reader<'_> {
         // In spring, 1.5 may be the first of May.
         let may_be_date = |cell: &str| {
             let day = cell.strip_suffix(".5").and_then(|day| day.parse().ok());
-            unit == Some(Unit::Days) && matches!((day, deadline.due().month()), (Some(1..=31), 3..=5))
+            unit == Some(Unit::Days) && matches!((day, deadline.due.local().month()), (Some(1..=31), 3..=5))
         };
         let length = |cell, unit| length(cell, unit).filter(|_| !may_be_date(cell));
         let others: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell, unit).is_none()).collect();
@@ -95,7 +99,7 @@ impl Reader<'_> {
         let Some((student, time)) = times.iter().max_by_key(|(_, time)| **time) else {
             return format!("{what} (none)");
         };
-        let (cell, time) = (self.roster.cell(*student, column), time.naive_local());
+        let (cell, time) = (self.roster.cell(*student, column), time.local_text());
         let zone = self.deadline.map_or(String::new(), |deadline| format!(" {}", deadline.zone_name()));
         format!("{what} ({}); {:?} means {time}{zone}", times.len(), in_status(cell).unwrap_or(cell))
     }
@@ -103,14 +107,14 @@ impl Reader<'_> {
     /// The times of the submissions. `deadline_of` gives the deadline of a student.
     pub(crate) fn handed_in(&self, deadline_of: impl Fn(usize) -> Option<Deadline>) -> io::Result<Times> {
         let Some(column) = self.roster.times else { return Ok(Times::new()) };
-        let time = |(student, time): (usize, Time)| {
+        let time = |(student, time): (usize, CellTime)| {
             let at = |clock| {
-                let time = time.date.and_time(clock);
-                self.deadline.map_or(time.and_utc().fixed_offset(), |deadline| deadline.handed_in_at(time))
+                let time = time.date.to_datetime(clock);
+                self.deadline.map_or(Moment::new(time, Offset::UTC), |deadline| deadline.handed_in_at(time))
             };
             // A date alone is enough if the whole day has the same deduction.
             let is_enough = |own: Deadline| {
-                let due = own.due().naive_local();
+                let due = own.due.local();
                 let is_in_grace = own.days_late(at(START_OF_DAY)) != own.days_late(at(END_OF_DAY));
                 time.date < due.date() || (due.hour(), due.minute()) == (23, 59) && !is_in_grace
             };
@@ -133,7 +137,7 @@ impl Reader<'_> {
         cells.filter(|(_, cell)| !cell.chars().all(|c| c.is_whitespace() || "-–—".contains(c)))
     }
 
-    fn read(&self, column: usize, cells: &[(usize, &str)]) -> io::Result<Vec<(usize, Time)>> {
+    fn read(&self, column: usize, cells: &[(usize, &str)]) -> io::Result<Vec<(usize, CellTime)>> {
         let due = self.deadline.map(Deadline::zoned_due);
         // The cells of other students help to find the order of day and month.
         let matters =
@@ -148,13 +152,13 @@ impl Reader<'_> {
     }
 
     /// Returns an error if the title of a column names UTC, and one of its times would be read in another zone.
-    fn check_zone_in_title(&self, column: usize, times: &[(usize, Time)]) -> io::Result<()> {
+    fn check_zone_in_title(&self, column: usize, times: &[(usize, CellTime)]) -> io::Result<()> {
         let title = &self.roster.header()[column];
         let Some(deadline) = self.deadline.filter(|_| mentions(title, "utc gmt")) else { return Ok(()) };
         let title_has_offset = title.contains(['+', '-', '−']);
         for (student, time) in times.iter().filter(|(_, time)| time.moment.is_none()) {
-            let local = deadline.handed_in_at(time.date.and_time(time.clock.unwrap_or(END_OF_DAY)));
-            if title_has_offset || local.offset().local_minus_utc() != 0 {
+            let local = deadline.handed_in_at(time.date.to_datetime(time.clock.unwrap_or(END_OF_DAY)));
+            if title_has_offset || local.offset != Offset::UTC {
                 let why = format!(
                     "has no offset from UTC, but its title names one: end each time in its offset, such as Z. If \
                      the times are local ({}), take the zone out of the title",
@@ -194,7 +198,7 @@ pub(crate) fn without_effect(roster: &Roster, deadline: Option<Deadline>, ends: 
         let warning = "--extensions has no effect, because the grader deducts nothing for late work";
         return roster.options.extensions.is_some().then(|| warning.to_owned());
     };
-    let early = ends.iter().filter(|(_, end)| **end < deadline.due());
+    let early = ends.iter().filter(|(_, end)| **end < deadline.due);
     let names: Vec<&str> = early.map(|(student, _)| roster.students[*student].called.as_str()).collect();
     (!names.is_empty()).then(|| {
         let names = listed(names.into_iter());
@@ -235,14 +239,14 @@ mod tests {
         let times = times.map_err(|error| error.to_string())?;
         Ok(times
             .iter()
-            .map(|(student, time)| format!("{student}: {}", time.naive_local()))
+            .map(|(student, time)| format!("{student}: {}", time.local_text()))
             .collect::<Vec<_>>()
             .join(", "))
     }
 
     fn extensions(roster: &Roster) -> Result<String, String> {
         shown(
-            Reader { roster, deadline: Some(&deadline(1.0, None)), graded: [0, 1].into() }
+            TimeReader { roster, deadline: Some(&deadline(1.0, None)), graded: [0, 1].into() }
                 .extensions()
                 .map(latest_of),
         )
@@ -260,7 +264,7 @@ mod tests {
         }
         let april = deadline(1.0, None).until("2027-04-28T23:59:00");
         let roster = &roster(&["Name|Extension", "Amy|1.5"]);
-        assert!(Reader { roster, deadline: Some(&april), graded: [0].into() }.extensions().is_err());
+        assert!(TimeReader { roster, deadline: Some(&april), graded: [0].into() }.extensions().is_err());
         assert_eq!(of("0").unwrap(), "");
         let hours =
             roster_with(&["Name|Extra (hours)", "Amy|24"], |it| it.extensions = Some("Extra (hours)".into()));
@@ -288,7 +292,7 @@ mod tests {
                     .unwrap();
             for (due, end) in [AUTUMN, spring].into_iter().zip(ends) {
                 let deadline = deadline_in(BERLIN, due);
-                let reader = Reader { roster, deadline: Some(&deadline), graded: [0].into() };
+                let reader = TimeReader { roster, deadline: Some(&deadline), graded: [0].into() };
                 assert_eq!(
                     shown(reader.extensions().map(latest_of)).unwrap(),
                     format!("0: {end}:00"),
@@ -303,7 +307,7 @@ mod tests {
         let handed_in = |cell: &str, minutes: u32| {
             let roster = &roster(&["Name|Last modified (submission)", &format!("Amy|{cell}")]);
             let deadline = deadline_in(&format!("grace_minutes = {minutes}"), "2026-12-01T23:59:00Z");
-            Reader { roster, deadline: Some(&deadline), graded: [0].into() }.handed_in(|_| Some(deadline))
+            TimeReader { roster, deadline: Some(&deadline), graded: [0].into() }.handed_in(|_| Some(deadline))
         };
         assert!(handed_in("2026-12-01", 60).is_ok() && handed_in("2026-12-02", 1).is_ok());
         assert!(shown(handed_in("2026-12-02", 60)).unwrap_err().contains("needs the time of day"));
@@ -316,7 +320,7 @@ mod tests {
             let roster = &roster_with(&rows, |options| options.times = Some("Sent (UTC)".into())).unwrap();
             let deadline = deadline_in("", due);
             shown(
-                Reader { roster, deadline: Some(&deadline), graded: [0].into() }
+                TimeReader { roster, deadline: Some(&deadline), graded: [0].into() }
                     .handed_in(|_| Some(deadline)),
             )
         };
@@ -366,7 +370,7 @@ mod tests {
             let roster = &roster(&["Name|Last modified (submission)", &format!("Amy|{cell}")]);
             let deadline = deadline(1.0, None).until(due);
             shown(
-                Reader { roster, deadline: Some(&deadline), graded: [0].into() }
+                TimeReader { roster, deadline: Some(&deadline), graded: [0].into() }
                     .handed_in(|_| Some(deadline)),
             )
         };

@@ -2,8 +2,14 @@
 
 use std::fmt::Write as _;
 
-use crate::report::view::{Page, StudentView, Subject};
-use crate::runs::results::{State, Status};
+use html_escape::encode_quoted_attribute as escaped;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::report::view::{StudentView, Subject, TimelinePage};
+use crate::runs::results::{GradeState, TestStatus};
+
+/// The characters to encode in the relative address of a file, whose name may contain a student's.
+const NOT_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 const HEAD: &str = r#"<!DOCTYPE html>
 <html lang="en">
@@ -24,7 +30,7 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; background: #8882; padding
 pub(super) fn render(view: &StudentView) -> String {
     let mut page = HEAD.to_owned();
     let title = escaped(&view.assignment);
-    let summary = escaped(&view.summary_without_causes());
+    let summary = escaped(&view.summary_without_causes()).into_owned();
     let (first, remarks) = summary.split_once('\n').unwrap_or((&summary, ""));
     // A result that is no grade has further sentences about that.
     let (score, explanation) = first.split_once(". ").unwrap_or((first, ""));
@@ -39,7 +45,7 @@ pub(super) fn render(view: &StudentView) -> String {
     page.extend([block(terms), failures(view), block(remarks)]);
     if !view.pages.is_empty() {
         page += "<p>These timelines show what happened:\n<ul>\n";
-        for Page { file, title, log, .. } in &view.pages {
+        for TimelinePage { file, title, log, .. } in &view.pages {
             let _ = match log {
                 Ok(_) => {
                     writeln!(page, "<li><a href=\"{}\">{}</a>: {}", link(file), escaped(file), escaped(title))
@@ -54,10 +60,10 @@ pub(super) fn render(view: &StudentView) -> String {
         for test in view.rows.iter().filter(|row| row.subject != Subject::Cause) {
             let class = match test.status {
                 _ if test.subject != Subject::Test => "remark",
-                Status::Passed => "passed",
-                Status::Failed => "failed",
-                Status::NotJudged => "unknown",
-                Status::NotRun => "waiting",
+                TestStatus::Passed => "passed",
+                TestStatus::Failed => "failed",
+                TestStatus::NotJudged => "unknown",
+                TestStatus::NotRun => "waiting",
             };
             let _ = writeln!(
                 page,
@@ -71,8 +77,8 @@ pub(super) fn render(view: &StudentView) -> String {
         page += "</table>\n";
     }
     for test in view.rows.iter().filter(|test| !test.details().is_empty()) {
-        let (name, report) = (escaped(&test.name), escaped(&test.details()));
-        let _ = writeln!(page, "<h2>{name}</h2>\n<pre>{report}</pre>");
+        let (name, report) = (escaped(&test.name), test.details());
+        let _ = writeln!(page, "<h2>{name}</h2>\n<pre>{}</pre>", escaped(&report));
     }
     page
 }
@@ -86,9 +92,9 @@ fn block(text: &str) -> String {
 /// The list of the causes for which tests have lost points, or without causes, of the tests that ran and failed.
 fn failures(view: &StudentView) -> String {
     let mut causes = Vec::from_iter(view.rows.iter().filter(|row| row.subject == Subject::Cause));
-    if causes.is_empty() && !matches!(view.state, State::Refused(_)) {
+    if causes.is_empty() && !matches!(view.state, GradeState::Refused(_)) {
         causes.extend(
-            view.rows.iter().filter(|row| row.subject == Subject::Test && row.status == Status::Failed),
+            view.rows.iter().filter(|row| row.subject == Subject::Test && row.status == TestStatus::Failed),
         );
     }
     let items = String::from_iter(
@@ -99,28 +105,8 @@ fn failures(view: &StudentView) -> String {
     if items.is_empty() { items } else { format!("<h2>Failures</h2>\n<ul>\n{items}</ul>\n") }
 }
 
-/// The relative address of a file. Its name may contain a student's.
 fn link(name: &str) -> String {
-    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._".contains(byte);
-    name.bytes()
-        .map(|byte| if is_plain(&byte) { char::from(byte).into() } else { format!("%{byte:02X}") })
-        .collect()
-}
-
-/// Escapes a text for use in HTML, also inside a quoted attribute.
-fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped += "&amp;",
-            '<' => escaped += "&lt;",
-            '>' => escaped += "&gt;",
-            '"' => escaped += "&quot;",
-            '\'' => escaped += "&#39;",
-            _ => escaped.push(c),
-        }
-    }
-    escaped
+    utf8_percent_encode(name, NOT_IN_LINK).to_string()
 }
 
 #[cfg(test)]
@@ -131,10 +117,10 @@ mod tests {
     #[test]
     fn the_score_is_the_heading_and_the_failures_follow() {
         let mut results = example();
-        results.state = State::Graded;
+        results.state = GradeState::Graded;
         let page = render(&StudentView::of(&results));
         assert!(page.contains("<h1>2 of 8 points</h1>\n<h2>Failures</h2>\n<ul>\n<li>"), "{page}");
-        results.state = State::Unread("a link".into());
+        results.state = GradeState::Unread("a link".into());
         let page = render(&StudentView::of(&results));
         assert!(
             page.contains("<h1>The submission could not be read</h1>\n<p>You do not get a zero"),

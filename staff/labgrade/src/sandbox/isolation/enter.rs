@@ -21,9 +21,9 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::unistd::{Gid, Uid, chroot, close, pivot_root, setsid};
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
-use super::{Limits, Sandbox, Strength, kernel, landlock, seccomp};
+use super::{Sandbox, SandboxLimits, Strength, kernel, landlock, seccomp};
 use crate::support::process::{set_limit, this_program};
-use crate::support::text::naming;
+use crate::support::text::error_in;
 
 /// Run a command in a sandbox, as `grade` does; not for use by hand
 #[derive(Debug, clap::Args)]
@@ -113,7 +113,7 @@ fn close_inherited_descriptors() {
 
 /// Runs a command and returns its exit code, or 1 if a signal killed it.
 fn wait_for(mut command: Command) -> io::Result<ExitCode> {
-    let status = command.status().map_err(|error| naming(command.get_program().as_ref(), error))?;
+    let status = command.status().map_err(|error| error_in(command.get_program().as_ref(), error))?;
     Ok(ExitCode::from(status.code().map_or(1, |code| code as u8)))
 }
 
@@ -161,7 +161,7 @@ fn build_root(sandbox: &Sandbox, user_namespace: bool) -> io::Result<()> {
     let root = ROOTS.into_iter().find(free).ok_or_else(|| io::Error::other("no directory for a new root"))?;
     let root = Path::new(root);
     let quiet = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-    mount(Some("jail"), root, Some("tmpfs"), quiet, Some("size=1m,mode=755"))?;
+    mount(Some("sandbox"), root, Some("tmpfs"), quiet, Some("size=1m,mode=755"))?;
     let within = |path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
     make_directory(&within(Path::new("/tmp")))?;
     let size = format!("size={},mode=1777", sandbox.limits.scratch);
@@ -206,7 +206,7 @@ fn build_root(sandbox: &Sandbox, user_namespace: bool) -> io::Result<()> {
 }
 
 fn make_directory(path: &Path) -> io::Result<()> {
-    fs::create_dir_all(path).map_err(|error| naming(path, error))
+    fs_err::create_dir_all(path)
 }
 
 /// Shows a file or directory read-only. A symbolic link stays a link.
@@ -248,7 +248,7 @@ fn bind(path: &Path, at: &Path, flags: Option<MsFlags>) -> io::Result<()> {
 
 /// Sets limits and gives up privileges for good. This also affects the current process. `others_threads` may count
 /// against the limit although they are not in the sandbox.
-fn confine(limits: &Limits, others_threads: u64) -> io::Result<()> {
+fn confine(limits: &SandboxLimits, others_threads: u64) -> io::Result<()> {
     let processes = limits.processes.saturating_add(others_threads);
     for (resource, soft, hard) in [
         // First a signal that tells the reason, then SIGKILL five seconds later.
