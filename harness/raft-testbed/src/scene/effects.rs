@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labnode::Role;
 use suite_protocol::narration::Bilingual;
-use test_runner::events::{IdleState, Values};
+use test_runner::events::Values;
 
 use super::language::Statement;
 use super::message::{Kind, Message};
@@ -19,9 +19,6 @@ const WINS_SHOWN: usize = 4;
 
 /// Log backtracking needs a rejection or two, which are not worth a sentence.
 const REJECTIONS_NOTED: usize = 3;
-
-/// A clock that is `fast` runs at three times its speed.
-const CLOCK_SPEED_MAX: u32 = 3;
 
 /// The events of one move.
 #[derive(Default)]
@@ -53,10 +50,9 @@ pub(super) fn of_move(beat: &Beat, subject: Option<usize>) -> Vec<Bilingual> {
         return Vec::new();
     }
     let others = (0..beat.after.len()).filter(|server| Some(*server) != subject);
-    let changes = Vec::from_iter(subject.into_iter().chain(others).map(|server| Change::of(beat, server)));
-    let mut all = Vec::from_iter(changes.iter().filter_map(Change::silence));
-    all.extend(wins(beat));
-    for change in changes.iter().filter(|change| !change.after.is_down) {
+    let changes = subject.into_iter().chain(others).map(|server| Change::of(beat, server));
+    let mut all = wins(beat);
+    for change in changes.filter(|change| !change.after.is_down) {
         all.extend(change.sentences());
     }
     all
@@ -120,14 +116,15 @@ struct Change<'a> {
     before: &'a View,
     after: &'a View,
     /// Its variables before and after the move, if it shows them and has acted.
-    own: Option<(&'a IdleState, &'a IdleState)>,
+    values: Option<(&'a Values, &'a Values)>,
 }
 
 impl<'a> Change<'a> {
     fn of(beat: &'a Beat, server: usize) -> Change<'a> {
         let (before, after) = (&beat.before[server], &beat.after[server]);
         let own = before.own.as_ref().zip(after.own.as_ref()).filter(|(old, new)| old.event < new.event);
-        Change { beat, server, before, after, own }
+        let values = own.map(|(old, new)| (&*old.values, &*new.values));
+        Change { beat, server, before, after, values }
     }
 
     fn sentences(&self) -> Vec<Bilingual> {
@@ -148,10 +145,6 @@ impl<'a> Change<'a> {
         all.into_iter().flatten().collect()
     }
 
-    fn values(&self) -> Option<(&'a Values, &'a Values)> {
-        self.own.map(|(old, new)| (&*old.values, &*new.values))
-    }
-
     /// Whether the cluster runs in this move, so that messages arrive by themselves.
     fn is_free_run(&self) -> bool {
         self.beat.message.is_none() && !self.beat.observed.delivered.is_empty()
@@ -159,7 +152,7 @@ impl<'a> Change<'a> {
 
     /// A failure may end the run before `state` is called again. Then only the variables show the new role.
     fn leads(&self) -> bool {
-        let role = self.values().and_then(|(_, new)| new.role);
+        let role = self.values.and_then(|(_, new)| new.role);
         self.after.is_leader && role.is_none_or(|role| role == Role::Leader)
     }
 
@@ -184,19 +177,6 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// A leader that is replaced without having sent anything.
-    fn silence(&self) -> Option<Bilingual> {
-        let (server, term) = (self.server, self.before.term);
-        let is_replaced = self.before.is_leader && !self.before.is_down && !winners(self.beat).is_empty();
-        let is_its = |sent: &Message| sent.from == server && sent.kind.is_request() && sent.term <= term;
-        (self.is_free_run() && is_replaced && !self.beat.sent.iter().any(is_its)).then(|| {
-            both!(
-                "server {server} sends no more heartbeats in term {term}",
-                "服务器 {server} 在任期 {term} 内没有再发送心跳"
-            )
-        })
-    }
-
     fn role(&self) -> Option<Bilingual> {
         let (server, term) = (self.server, self.after.term);
         if self.before.is_leader && !self.has_led_throughout() {
@@ -209,7 +189,7 @@ impl<'a> Change<'a> {
                 both!("server {server} steps down", "服务器 {server} 不再是领导者")
             });
         }
-        let (old, new) = self.values().filter(|(old, _)| old.role == Some(Role::Candidate))?;
+        let (old, new) = self.values.filter(|(old, _)| old.role == Some(Role::Candidate))?;
         let has_reason_to_end = self.is_free_run() || self.answered(Kind::Append, true).is_some();
         let term = new.current_term;
         match new.role? {
@@ -239,11 +219,9 @@ impl<'a> Change<'a> {
 
     /// A server that only rejects a vote has no reason to wait longer, unless it has just stopped leading.
     fn timer(&self) -> Option<Bilingual> {
-        let (server, (old, new)) = (self.server, self.own?);
+        let (server, (old, new)) = (self.server, self.values?);
         self.answered(Kind::Vote, false).filter(|_| !self.before.is_leader)?;
-        // The new timeout is random, and may be shorter than the rest of the old one.
-        let run_down = old.time_left?.saturating_sub(new.at.saturating_sub(self.beat.at) * CLOCK_SPEED_MAX);
-        (!(run_down..=old.time_left?).contains(&new.time_left?))
+        (old.election_due? != new.election_due?)
             .then(|| both!("server {server} restarts its election timer", "服务器 {server} 重置了选举定时器"))
     }
 
@@ -262,7 +240,7 @@ impl<'a> Change<'a> {
 
     /// The reaction of a leader to a failed consistency check.
     fn next_index(&self) -> Option<Bilingual> {
-        let (server, (old, new)) = (self.server, self.values().filter(|_| self.has_led_throughout())?);
+        let (server, (old, new)) = (self.server, self.values.filter(|_| self.has_led_throughout())?);
         let reply = self
             .received(Kind::AppendReply)
             .filter(|reply| !reply.yes && reply.asked_in == new.current_term)?;
@@ -285,7 +263,7 @@ impl<'a> Change<'a> {
     fn snapshot(&self) -> Option<Bilingual> {
         let server = self.server;
         let is_restored = self.beat.observed.restored.contains(&server);
-        let installed = self.values().filter(|(old, new)| {
+        let installed = self.values.filter(|(old, new)| {
             let sent = self.received(Kind::Snapshot).map(|snapshot| snapshot.last.0);
             old.snapshot_index < new.snapshot_index && sent == Some(new.snapshot_index)
         });
@@ -311,18 +289,18 @@ impl<'a> Change<'a> {
 
     /// The entries that are gone from the log, and are not in a snapshot either.
     fn deleted(&self) -> Vec<u64> {
-        let Some((old, new)) = self.values() else { return Vec::new() };
+        let Some((old, new)) = self.values else { return Vec::new() };
         common_indexes(old, new).filter(|index| old.term_at(*index) != new.term_at(*index)).collect()
     }
 
     /// The entries that are new in the log.
     fn added(&self) -> Vec<u64> {
-        let Some((old, new)) = self.values() else { return Vec::new() };
+        let Some((old, new)) = self.values else { return Vec::new() };
         common_indexes(new, old).filter(|index| old.term_at(*index) != new.term_at(*index)).collect()
     }
 
     fn deletion(&self) -> Option<Bilingual> {
-        let (server, (old, new)) = (self.server, self.values()?);
+        let (server, (old, new)) = (self.server, self.values?);
         let (deleted, added) = (self.deleted(), self.added());
         let first = *deleted.first()?;
         let Bilingual { english: gone, chinese: gone_zh, .. } = self.entries(old, &deleted);
@@ -374,7 +352,7 @@ impl<'a> Change<'a> {
         let applied =
             Vec::from_iter(self.beat.observed.applied.iter().filter(|entry| entry.server == server));
         let raised =
-            self.values().filter(|(old, new)| new.commit_index > old.commit_index.max(new.snapshot_index));
+            self.values.filter(|(old, new)| new.commit_index > old.commit_index.max(new.snapshot_index));
         let Some(Bilingual { english, chinese, .. }) = applied_entries(&applied) else {
             return raised.map(|(_, new)| self.raise(new.commit_index));
         };
@@ -403,7 +381,7 @@ impl<'a> Change<'a> {
 
     /// A leader gets an acknowledgement, or a follower a higher `leader_commit`, and the commit index stays below it.
     fn no_commit(&self) -> Option<Bilingual> {
-        let (server, (old, new)) = (self.server, self.values()?);
+        let (server, (old, new)) = (self.server, self.values?);
         let index = Some(new.commit_index).filter(|index| *index == old.commit_index)?;
         let last = self.beat.arrived().filter(|last| last.to == server);
         if last.is_some_and(|last| last.kind == Kind::AppendReply && last.yes) && self.has_led_throughout() {
@@ -420,7 +398,7 @@ impl<'a> Change<'a> {
 
     /// What a restart has cost the server, by the persistent state of figure 2.
     fn losses(&self, has_snapshot: bool) -> Vec<Bilingual> {
-        let Some((old, new)) = self.values() else { return Vec::new() };
+        let Some((old, new)) = self.values else { return Vec::new() };
         let (server, term) = (self.server, new.current_term);
         let mut lost = Vec::new();
         if term < old.current_term {

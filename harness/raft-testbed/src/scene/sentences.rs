@@ -332,6 +332,10 @@ fn fate(beats: &[Beat], position: usize, action: Action, message: &Message) -> B
     let Bilingual { english: name, chinese, .. } = &named;
     let chinese_spaced = spaced(chinese);
     match action {
+        // The receiver may have crashed or been cut off while the message waited.
+        Action::Deliver if beat.observed.delivered.iter().all(|arrived| arrived.id != message.id) => {
+            both!("{name} does not reach server {to}", "{chinese_spaced}没有到达服务器 {to}")
+        }
         Action::Deliver if !message.kind.is_request() && beat.is_won_by(*to) => {
             both!("server {to} gets {name}, and leads", "服务器 {to} 收到{chinese}，当选领导者")
         }

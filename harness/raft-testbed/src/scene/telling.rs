@@ -353,6 +353,27 @@ mod tests {
         assert_eq!(effects(5), [""; 0]);
     }
 
+    #[test]
+    fn a_timer_is_restarted_only_if_its_deadline_moves() {
+        let now = std::time::Instant::now();
+        let state = |event, due_ms, left_ms| {
+            let mut variables = labnode::Variables::default();
+            variables.election_due = Some(now + Duration::from_millis(due_ms));
+            let (values, time_left) = (Values::of(variables).into(), Some(Duration::from_millis(left_ms)));
+            Some(IdleState { event, values, time_left, ..IdleState::default() })
+        };
+        let effects = |due_ms| {
+            let mut moves = Moves::new();
+            let denial = Message { yes: false, ..message(1, Kind::VoteReply, 1, 0, &[]) };
+            moves.deliver(&message(1, Kind::Vote, 0, 1, &[]), &[&denial], |_| {});
+            let beat = &mut moves.beats[0];
+            (beat.before[1].own, beat.after[1].own) = (state(1, 400, 400), state(2, due_ms, 100));
+            Vec::from_iter(effects::of_move(beat, Some(1)).into_iter().map(|effect| effect.english))
+        };
+        assert_eq!(effects(400), [""; 0]);
+        assert_eq!(effects(401), ["server 1 restarts its election timer"]);
+    }
+
     /// Regression test: a candidate whose `state` was wrong was said to win.
     #[test]
     fn the_answer_of_state_alone_is_no_victory() {
