@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, readdirSync, rmSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, rmdirSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
+import { tmpdir } from "node:os";
 import { after, before, describe, test } from "node:test";
 import { type Browser, type Page, type Route, chromium } from "playwright-core";
 import { barriers, hiddenLogs, illegible } from "./legibility.ts";
@@ -287,6 +288,51 @@ describe("cargo lab play", { skip }, () => {
     });
   });
 
+  test("in a counterexample, a key acts after the move in view, and a build ends the old verdict", () => playing(["--servers", "3"], async page => {
+    const fail = () => type(page, "timeout 0", "sleep 20ms", "start 0 x", "expect not leads 0");
+    await fail();
+    await press(page, ["u"]);
+    assert.match(await page.innerText("#head"), /does not hold.*after you redo/s);
+    await press(page, ["b"]);
+    assert.equal(await page.textContent("h1"), "Your Raft is paused");
+    await press(page, ["r"]);
+    await page.reload();
+    await page.getByRole("button", { name: "from the start" }).click();
+    await page.keyboard.press("n");
+    await page.waitForSelector("#move-2[aria-selected=true]");
+    assert.match(await page.innerText("#move li >> nth=-1"), /^2\s+Server \d grants/);
+    await page.getByRole("tab", { name: "Timeline" }).click();
+    assert.doesNotMatch((await page.textContent("#about"))!, /cargo lab play/);
+  }));
+
+  test("only the whole, unchanged counterexample passes", async () => {
+    const folder = mkdtempSync(`${tmpdir()}/play-`), file = `${folder}/found.txt`;
+    writeFileSync(file, "# the same failure in 2 moves:\nservers 3\nseed 1\ncounterexample\npause\ntimeout 0\nnext\n");
+    await playing([file], async page => {
+      const passes = async () => /The counterexample passes/.test(await page.innerText("#notice"));
+      assert.ok(await passes());
+      await press(page, ["u"]);
+      assert.ok(!await passes());
+      await press(page, ["b"]);
+      assert.ok(await passes(), "a build judges all its moves");
+      await press(page, ["s"], ["u"], ["r"]);
+      assert.ok(!await passes());
+    }).finally(() => rmSync(folder, { recursive: true }));
+  });
+
+  test("a timer that runs down and a leader whose clock has stood still are not described as mistakes", () => playing(["--servers", "3"], async page => {
+    await type(page, "timeout 0", "timeout 1", "deliver vote 0 -> 1", "deliver vote-reply 1 -> 0");
+    assert.match(await page.innerText("#move-3"), /rejects 0's RequestVote for term 1$/);
+    await type(page, "goto 1", "sleep 50ms", "cut 0", "timeout 1", "sleep 50ms");
+    assert.match(await page.innerText("#move-5"), /50 ms\s+Server 1 wins term 2$/);
+  }));
+
+  test("a message that is delivered to a server which is cut off is not said to arrive", () => playing(["--servers", "3"], async page => {
+    await type(page, "timeout 0", "cut 1", "deliver vote 0 -> 1", "duplicate vote 0 -> 2", "deliver vote 0 -> 2 nth 2");
+    assert.match(await page.innerText("#move-3"), /does not reach server 1$/);
+    assert.match(await page.innerText("#move-5"), /Server 2 grants/);
+  }));
+
   test("the animation makes moves until it is stopped", () => playing([], async page => {
     await page.keyboard.press("a");
     await page.waitForSelector("#move-2");
@@ -389,18 +435,65 @@ describe("cargo lab play", { skip }, () => {
       await choose(page, "#client-A", "put");
       assert.equal(await page.locator(group(second)).count(), 0);
       await choose(page, "#client-X", `Let group ${second} join`);
+      await choose(page, "#client-A", "get");
       const [from, to] = await page.locator(`${group(first)} .holding`).count() > 0 ? [first, second] : [second, first];
       await choose(page, `${group(to)} .title`, "Move the shard with k here");
-      assert.match(await page.innerText(group(to)), /key k, in shard/);
+      assert.match(await page.innerText(".unplaced"), /: k$/);
       assert.match(await page.innerText(".logs"), new RegExp(`from group ${from}`));
       await choose(page, `${group(to)} .title`, "Crash all its servers");
       await choose(page, "#client-A", "get");
       assert.match(await page.innerText(".history tr >> nth=-1"), /get\(k\).*no result/s);
       await choose(page, `${group(to)} .disc >> nth=0`, "Restart all servers that are down");
       assert.match(await page.innerText(".history tr >> nth=-1"), /get\(k\).*"x"/s);
+      assert.match(await page.innerText(group(to)), /key k, in shard.*get\(k\) → "x"/s);
       assert.deepEqual([await illegible(page), await barriers(page)], [[], []]);
     }));
   }
+
+  test("a clerk's menu takes its words as they are typed, or refuses them", () => playing(["3A"], async page => {
+    const enter = async (key: string, value: string, last: string) => {
+      await page.click("#client-A");
+      await page.fill("#key", key);
+      await page.fill("#value", value);
+      await page.press(last, "Enter");
+      await idle(page);
+    };
+    for (const [key, value, wrong] of [["", "hello", "“”"], ["my key", "x", "“my key”"], ["k", "a#b", "“a#b”"], ["k", "A", "`A`"]] as const) {
+      await enter(key, value, "#value");
+      assert.ok((await page.innerText("#notice.refused")).includes(wrong), wrong);
+    }
+    await enter("j", "hello", "#value");
+    await enter("j", "not used", "#key");
+    assert.match(await page.innerText("#move"), /1\s+Clerk A begins put\(j, hello\).*2\s+Clerk A begins get\(j\)/s);
+    assert.match(await page.innerText(".holding"), /get\(j\) → "hello"/);
+  }));
+
+  test("a fault hits the follower that was clicked", () => playing(["3A"], async page => {
+    for (const position of [0, 1]) {
+      const id = await page.locator(".disc:not(.leader)").nth(position).getAttribute("id");
+      await choose(page, `#${id}`, "Crash it");
+      assert.equal(await page.getAttribute(".disc.dead", "id"), id);
+      await press(page, ["u"]);
+    }
+  }));
+
+  test("a key is drawn only where a group has answered for it, and every key is counted", () => playing(["4B"], async page => {
+    const holders = () => page.locator(".team:has(.holding:has-text('key k,'))").evaluateAll(all => all.map(team => team.ariaLabel));
+    await type(page, "put A k x", "put A a y", "put A b z", "put A c u");
+    assert.match(await page.innerText(".team[aria-label='group 100']"), /key c,.*1 more/s);
+    assert.match(await page.innerText(".logs"), /put\(c, u\)/);
+    await type(page, "join-group X 101", "join-group X 102", "move-shard X k 100", "get A k");
+    assert.deepEqual(await holders(), ["group 100"]);
+    // The test never learns of this configuration.
+    await type(page, "move-shard X k 101 and drop link", "sleep 1s");
+    assert.deepEqual(await holders(), []);
+    assert.match(await page.innerText(".unplaced"), /\bk\b/);
+    await type(page, "get B k");
+    assert.deepEqual(await holders(), ["group 101"]);
+    const newest = (await page.locator(".history tr >> nth=-1").boundingBox())!;
+    assert.ok(newest.y + newest.height <= (await page.locator(".footer").boundingBox())!.y);
+    assert.deepEqual([await illegible(page), await barriers(page)], [[], []]);
+  }));
 
   test("the shard controller is played by clicks", () => playing(["4A"], async page => {
     await choose(page, "#client-A", "Let group 100 join");

@@ -10,8 +10,8 @@ export interface Player { page: Page; address: string; process: ChildProcess; co
 
 /** `program` is the path of `cargo-lab`. */
 export async function start(browser: Browser, program: string, ...options: string[]): Promise<Player> {
-  // Without a terminal, a lesson would only be run. The program `script` provides one.
-  const words = ["play", "--no-browser", ...options], needsTerminal = options.includes("--lesson");
+  // Without a terminal, a lesson or a file would only be run. The program `script` provides one.
+  const words = ["play", "--no-browser", ...options], needsTerminal = options.some(option => /^--lesson$|\.txt$/.test(option));
   const process = needsTerminal ? spawn("script", ["-qfc", `exec "${program}" ${words.join(" ")}`, "/dev/null"], { cwd: ROOT })
     : spawn(program, words, { cwd: ROOT, stdio: ["ignore", "pipe", "pipe"] });
   const address = await new Promise<string>((found, failed) => {

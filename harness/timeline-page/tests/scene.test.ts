@@ -104,6 +104,16 @@ describe("the view of a failure", { skip }, () => {
     }
   });
 
+  test("the wrong move has its lines if the report names only a function", async () => {
+    const lines = crowded(3).text.trim().split("\n").map(line => JSON.parse(line));
+    Object.assign(lines.find(line => line.kind === "code"), { move: 4, server: 0 });
+    for (const [named, hasLines] of [[121, false], [120, true]] as const) {
+      lines.find(line => line.kind === "failure").places[0].line = named;
+      await open(ofCounterexample(lines.map(line => JSON.stringify(line)).join("\n")));
+      assert.equal(/on_reply.*let ran = 1/s.test(await text(".aside")), hasLines);
+    }
+  });
+
   test("the second tab has the failed test, or the name of its own file", async () => {
     await open(ofCounterexample(recorded()));
     await page.getByRole("tab", { name: "Timeline" }).click();
@@ -225,6 +235,7 @@ describe("the view of a failure", { skip }, () => {
     const logs = await page.locator(".log").allInnerTexts();
     assert.match(logs.join("|"), /^group 100.*A: append\(k, x\).*\|group 10\d.*shard 7 from group 100.*A: append\(k, x\)/s);
     assert.match(await text(".history .wrong"), /get\(k\).*"xx".*allowed: "x"/s);
+    assert.match(await text(".aside"), /In between, group 101 got a shard.*Rule: The table of executed requests/s);
     await page.locator("[role=option]", { hasText: "the first sign of the failure" }).click();
     assert.match(await text(".holding.owned"), /key k, in shard 7.*"x" → "xx"/s);
     assert.doesNotMatch(await text("body"), /clerk \d|RequestId/);

@@ -97,9 +97,6 @@ impl Parser<'_> {
     }
 
     fn action(&self, words: &[&str]) -> Result<Action, String> {
-        let role = |word: &str| {
-            Role::named(word).ok_or_else(|| format!("expected `leader`, `follower` or `all`, found `{word}`"))
-        };
         let anyone = [self.lab.clerks(), self.lab.administrators()].concat();
         Ok(match *words {
             [
@@ -119,9 +116,7 @@ impl Parser<'_> {
             ["cut" | "join" | "crash" | "restart" | "elect" | "snapshot", ..] if !self.lab.is_replicated => {
                 return Err(format!("lab {} has one server, which never fails", self.lab.name));
             }
-            ["cut", who @ ("leader" | "follower"), ref of @ ..] => {
-                Action::Cut(role(who)?, self.group_after(of)?)
-            }
+            ["cut", who, ref of @ ..] if who != "all" => Action::Cut(role(who)?, self.group_after(of)?),
             ["join", "all"] => Action::JoinAll,
             ["restart", "down"] => Action::RestartDown,
             ["crash", who, ref of @ ..] => Action::Crash(role(who)?, self.group_after(of)?),
@@ -280,6 +275,18 @@ fn parse_trouble(words: &[&str]) -> Result<Trouble, String> {
     Ok(Trouble { kind, nth })
 }
 
+fn role(word: &str) -> Result<Role, String> {
+    let server = word.strip_prefix(['S', 's']).and_then(|number| number.parse().ok());
+    match word {
+        "leader" => Ok(Role::Leader),
+        "follower" => Ok(Role::Follower),
+        "all" => Ok(Role::All),
+        _ => server.map(Role::Server).ok_or_else(|| {
+            format!("expected `leader`, `follower`, `all` or a server such as `S1`, found `{word}`")
+        }),
+    }
+}
+
 /// One of these letters, in either case.
 fn letter(word: &str, letters: &str) -> Result<char, String> {
     let found = letters.chars().find(|letter| word.eq_ignore_ascii_case(&letter.to_string()));
@@ -329,6 +336,12 @@ mod tests {
     }
 
     #[test]
+    fn a_fault_can_name_its_server() {
+        let text = "lab 4B\ncut S3 of 100\ncrash S4 of 100\nrestart S0 of controller\n";
+        assert_eq!(parse(text).unwrap().scenario.text(""), text);
+    }
+
+    #[test]
     fn the_indented_text_below_a_goal_is_its_task() {
         let script = parse("lab 3A\ngoal append-twice\n    Do it\n    twice.\nget A k\n  get B k").unwrap();
         assert_eq!((script.goal, script.lines), (Some((2, "Do it twice.".to_owned())), vec![5, 6]));
@@ -351,6 +364,7 @@ mod tests {
             ("lab 3A\n  seed 7", "x.txt:2: expected `seed` at the start of its line"),
             ("lab 3A\nget A k\nseed 3", "x.txt:3: expected `seed` before the first move"),
             ("lab 3A\ncut leader of 100", "lab 3A has one group"),
+            ("lab 3A\ncrash 1", "or a server such as `S1`, found `1`"),
             ("lab 3A\ndrop replies", "no calls between groups"),
             ("lab 3A\njoin-group X 1", "lab 3A has no `join-group`"),
             ("lab 4A\nmove-shard A k 100", "expected a shard from 0 to 9"),

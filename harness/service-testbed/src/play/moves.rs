@@ -137,6 +137,8 @@ pub(crate) enum Role {
     Leader,
     Follower,
     All,
+    /// The server with this number, which a player has chosen in the picture. The search never makes such a move.
+    Server(usize),
 }
 
 /// The fate of the calls that groups make, until `calm`.
@@ -193,9 +195,15 @@ impl Word for TroubleKind {
     ];
 }
 
-impl Word for Role {
-    const ALL: &'static [(Self, &'static str)] =
-        &[(Role::Leader, "leader"), (Role::Follower, "follower"), (Role::All, "all")];
+impl fmt::Display for Role {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Role::Leader => f.write_str("leader"),
+            Role::Follower => f.write_str("follower"),
+            Role::All => f.write_str("all"),
+            Role::Server(number) => write!(f, "S{number}"),
+        }
+    }
 }
 
 impl Word for Verb {
@@ -331,10 +339,10 @@ impl fmt::Display for Move {
                 write_operation(f, *client, operation)?;
                 trouble.iter().try_for_each(|trouble| write!(f, " and {trouble}"))
             }
-            Action::Cut(role, group) => write!(f, "cut {}{}", role.word(), of(*group)),
+            Action::Cut(role, group) => write!(f, "cut {role}{}", of(*group)),
             Action::JoinAll => f.write_str("join all"),
-            Action::Crash(role, group) => write!(f, "crash {}{}", role.word(), of(*group)),
-            Action::Restart(role, group) => write!(f, "restart {}{}", role.word(), of(*group)),
+            Action::Crash(role, group) => write!(f, "crash {role}{}", of(*group)),
+            Action::Restart(role, group) => write!(f, "restart {role}{}", of(*group)),
             Action::RestartDown => f.write_str("restart down"),
             Action::Elect(group) => write!(f, "elect follower{}", of(*group)),
             Action::Snapshot(group) => write!(f, "snapshot{}", of(*group)),

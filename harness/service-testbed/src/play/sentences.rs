@@ -143,6 +143,12 @@ fn with_role(role: Role, group: Group, servers: &[usize], does: [&str; 2], chine
         Role::All => {
             return both(format!("all servers{of} {}", does[1]), format!("{its}所有服务器{chinese}"));
         }
+        Role::Server(server) => {
+            return both(
+                format!("server {server}{of} {}", does[0]),
+                format!("{its}服务器 {server} {chinese}"),
+            );
+        }
         Role::Leader => ("the leader", "领导者"),
         Role::Follower => ("a follower", "跟随者"),
     };

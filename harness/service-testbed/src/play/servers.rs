@@ -101,6 +101,8 @@ impl Servers {
             Role::All => return Ok(self.members(id).collect()),
             Role::Leader => self.leader(id).ok_or("no server that reaches its peers leads now")?,
             Role::Follower => *self.followers(id).first().ok_or("no follower runs and reaches its peers")?,
+            Role::Server(server) if self.healthy(id).contains(&server) => server,
+            Role::Server(server) => return Err(format!("S{server} is down, cut off or not in this group")),
         };
         Ok(vec![chosen])
     }

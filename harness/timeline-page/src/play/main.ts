@@ -6,8 +6,9 @@ import { type Log, parse } from "../log.ts";
 import { type Run, modelOf } from "../model.ts";
 import { hasGoneWrong } from "../scene/explanation.ts";
 import { failureView } from "../scene/failure.ts";
+import type { Stepper } from "../scene/stepper.ts";
 import { labOf } from "../service/lab.ts";
-import { Shell, type View } from "../shell.ts";
+import { Shell } from "../shell.ts";
 import { TimelineView } from "../timeline.ts";
 import type { Now } from "./actions.ts";
 import { announcement } from "./guidance.ts";
@@ -36,7 +37,7 @@ class Page {
   private now: Now | undefined;
   private table: Table | undefined;
   /** The view of a scenario that fails when it is opened, until the player makes a move. */
-  private counterexample: View | undefined;
+  private counterexample: Stepper | undefined;
   private timeline: TimelineView | undefined;
   /** The last state that has gone wrong. */
   private wrong: Now | undefined;
@@ -52,7 +53,7 @@ class Page {
   }
 
   private take(view: Snapshot): void {
-    const before = this.now, isSame = before?.view.log === view.log && before.view.done === view.done;
+    const before = this.now, isSame = before?.view.log === view.log && before.view.done === view.done && before.view.builds === view.builds;
     const run = isSame ? before.run : modelOf(parseAfter(before, view.log || NO_LOG));
     // The servers are Rafts even before a message shows it.
     if (labOf(run) === undefined) for (const part of [run, ...run.servers]) part.raft = true;
@@ -61,7 +62,7 @@ class Page {
     if (isSame && JSON.stringify([before.view.moves, before.view.kept_rule]) === JSON.stringify([view.moves, view.kept_rule])) return;
     const explained = this.explained(now);
     this.shell.announce(...announcement(now, explained));
-    this.counterexample = !before && run.failure && run.moves.length > 0 ? failureView(run, move => this.resume(move)) : undefined;
+    this.counterexample = !before && run.failure && run.moves.length > 0 ? failureView(run, move => void this.resume(move)) : undefined;
     this.timeline?.close();
     this.timeline = undefined;
     table.update(now, explained);
@@ -74,10 +75,11 @@ class Page {
     return this.table ??= new RaftTable(this.session, now);
   }
 
-  /** The run whose mistake the page explains. It stays while the player only undoes and redoes its moves. */
+  /** The run whose mistake the page explains. It stays while the player only undoes and redoes its moves, with the same code. */
   private explained(now: Now): Run | undefined {
     const made = this.wrong?.view.moves.slice(0, this.wrong.view.done) ?? [];
-    const isAhead = now.view.done < made.length && made.every((move, position) => move === now.view.moves[position]);
+    const isAhead = now.view.builds === this.wrong?.view.builds && now.view.done < made.length
+      && made.every((move, position) => move === now.view.moves[position]);
     this.wrong = hasGoneWrong(now.run) ? now : isAhead ? this.wrong : undefined;
     return this.wrong?.run;
   }
@@ -90,11 +92,10 @@ class Page {
     ], id);
   }
 
-  private resume(move: number): void {
+  private async resume(move: number): Promise<void> {
     this.counterexample = undefined;
     rewriteAddress(location.pathname + location.search);
-    void this.offer("cluster");
-    void this.session.send(() => `goto ${move}`);
+    await Promise.all([this.offer("cluster"), this.session.send(() => `goto ${move}`)]);
   }
 
   private newTimeline(): TimelineView {
@@ -113,9 +114,10 @@ class Page {
     if (event.defaultPrevented || isForControl || event.ctrlKey || event.metaKey || event.altKey || !this.table) return;
     if (TIMELINE_KEYS.includes(event.key)) return void this.offer("timeline").then(() => this.timeline?.key(event));
     if (this.table.element.isConnected || !/^[\w:?]$/.test(event.key)) return;
-    this.counterexample = undefined;
     event.preventDefault();
-    void this.offer("cluster").then(() => this.table?.key(event));
+    // In a counterexample, the key acts after the move that is in view.
+    const opened = this.counterexample ? this.resume(this.counterexample.frame.moves.at(-1) ?? 0) : this.offer("cluster");
+    void opened.then(() => this.table?.key(event));
   }
 }
 

@@ -57,12 +57,6 @@ export function lettersOf(run: Run): [clerks: string, administrators: string] {
 export const nameOf = (run: Run, letter: string): string =>
   `${labOf(run)?.startsWith("5") && lettersOf(run)[1].includes(letter) ? "controller" : "clerk"} ${letter}`;
 
-/** The operations of a clerk on a key. */
-export function operations(run: Run, letter: string): [label: string, statement: (key: string, value: string) => string][] {
-  const write = (verb: string) => (key: string, value: string): string => `${verb} ${letter} ${key} ${value}`;
-  return [["get", key => `get ${letter} ${key}`], ["put", write("put")], ...run.hasVersions ? [] : [["append", write("append")] satisfies [string, unknown]]];
-}
-
 /** Whether a group has shards in the latest configuration. */
 export const hasShards = (run: Run, id: string): boolean => shardsOf(run).some(shard => ownerOf(run, shard, run.times.length) === id);
 
@@ -77,7 +71,7 @@ export function joinsAndLeaves(run: Run, letter: string, ids = groupIds(run)): C
 
 const suffix = ({ id, isKeeper }: Team): string => isKeeper ? " of controller" : id === undefined ? "" : ` of ${id}`;
 
-/** A move names a role, so the harness chooses which follower it hits. */
+/** A move names the leader by its role, so that it also fits other code. A follower needs its number. */
 export function ofServer(run: Run, frame: Frame, team: Team, number: number): Choice[] {
   const { alive, role } = serverAt(run, run.servers[number]!, frame.step), of = suffix(team);
   const repairs: Choice[] = [
@@ -88,8 +82,7 @@ export function ofServer(run: Run, frame: Frame, team: Team, number: number): Ch
   return role === "leader" ? [
     [tr`Cut the leader off`, `cut leader${of}`], [tr`Crash the leader`, `crash leader${of}`], [tr`Restart the leader`, `restart leader${of}`],
   ] : [
-    [tr`Cut a follower off`, `cut follower${of}`], [tr`Crash a follower`, `crash follower${of}`],
-    [tr`Restart a follower`, `restart follower${of}`], [tr`Elect a follower`, `elect follower${of}`],
+    [tr`Cut it off`, `cut S${number}${of}`], [tr`Crash it`, `crash S${number}${of}`], [tr`Restart it`, `restart S${number}${of}`],
   ];
 }
 
@@ -102,7 +95,7 @@ export function ofTeam(run: Run, team: Team): Choice[] {
     [tr`Hold the replies of other groups`, `hold replies${of}`], [tr`Lose its queries to the controller`, `drop queries${of}`],
   ];
   return [
-    [tr`Crash all its servers`, `crash all${of}`], [tr`Restart all its servers`, `restart all${of}`],
+    [tr`Crash all its servers`, `crash all${of}`], [tr`Restart all its servers`, `restart all${of}`], [tr`Elect a follower`, `elect follower${of}`],
     ...canSnapshot ? [[tr`Fill its log until it makes snapshots`, `snapshot${of}`] satisfies Choice] : [], ...filters,
   ];
 }

@@ -7,6 +7,7 @@ import { prints } from "../scene/code.ts";
 import { paperRule } from "../scene/explanation.ts";
 import { explanationOf } from "../scene/failure.ts";
 import { route } from "../scene/messages.ts";
+import { history } from "../service/history.ts";
 import { type Team, hasStarted, labOf, teamsOf } from "../service/lab.ts";
 import { clientName } from "../service/stage.ts";
 import { isOpenAt, subjectOf } from "../service/subject.ts";
@@ -14,7 +15,7 @@ import { callOf, party } from "../words.ts";
 import type { Now } from "./actions.ts";
 import { progress } from "./guidance.ts";
 import { helpOfService } from "./help.ts";
-import { type Choice, GENERAL, firstMoveOf, groupIds, hasShards, joinsAndLeaves, lettersOf, nameOf, ofServer, ofTeam, operations, troublesOf } from "./service_moves.ts";
+import { type Choice, GENERAL, firstMoveOf, groupIds, hasShards, joinsAndLeaves, lettersOf, nameOf, ofServer, ofTeam, troublesOf } from "./service_moves.ts";
 import type { Session } from "./session.ts";
 import { Table } from "./table.ts";
 
@@ -22,7 +23,19 @@ import { Table } from "./table.ts";
 const HELD_MAX = 8;
 
 const field = (label: string, control: HTMLElement): HTMLElement => h("label", { class: "field" }, h("span", {}, label), control);
-const input = (id: string, value: string): HTMLInputElement => h("input", { id, value, autocomplete: "off", autocapitalize: "off", spellcheck: "false", maxlength: 32 });
+const input = (id: string, value: string): HTMLInputElement =>
+  h("input", { id, value, autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
+
+/** Any other text would change the meaning of its statement. The suite refuses the other words that it does not allow. */
+const isWord = (text: string): boolean => /^[^\s#]+$/.test(text);
+
+function onEnter(control: HTMLElement, act: () => void): void {
+  control.addEventListener("keydown", event => {
+    if (event.key !== "Enter" || event.isComposing) return;
+    event.preventDefault();
+    act();
+  });
+}
 
 export class ServiceTable extends Table {
   /** The key that the player has typed last. */
@@ -77,14 +90,15 @@ export class ServiceTable extends Table {
 
   protected explanation(): Child[] {
     const { run, view } = this.now, { frame, frames, explained } = this;
-    if (explained === run) return explanationOf(run, frame, frames);
+    const results = history({ run, frame }, subjectOf(run, frames));
+    if (explained === run) return [...results, ...explanationOf(run, frame, frames)];
     const held = run.messages.filter(sent => sent.held && !sent.released && !sent.end);
     const row = (sent: Message): HTMLElement => {
       const request = run.calls.get(sent.line.call)?.request ?? sent, name = request.operation ? callOf(request.operation) : request.method;
       return h("p", {}, `${route(run, sent)} `, h("code", {}, sent.reply ? tr`${name} reply` : name));
     };
     return [
-      ...progress(run), h("h2", {}, tr`Held messages`), ...held.length > 0 ? held.slice(0, HELD_MAX).map(row) : [h("p", { class: "soft" }, tr`None.`)],
+      ...progress(run), ...results, h("h2", {}, tr`Held messages`), ...held.length > 0 ? held.slice(0, HELD_MAX).map(row) : [h("p", { class: "soft" }, tr`None.`)],
       held.length > HELD_MAX && h("p", { class: "soft" }, tr`${held.length - HELD_MAX} more`),
       ...explained ? paperRule(explained) : [], ...prints(run, frame),
       view.position !== null && h("details", {}, h("summary", {}, tr`The state as text`), h("pre", {}, view.position.servers)),
@@ -95,10 +109,12 @@ export class ServiceTable extends Table {
     return all.map(([label, statement]) => this.choice(label, () => statement + more()));
   }
 
-  private choice(label: string, statement: () => string): HTMLElement {
+  /** `inputs` are the fields whose texts become words of the statement. */
+  private choice(label: string, statement: () => string, ...inputs: HTMLInputElement[]): HTMLElement {
     return this.menu.item(label, undefined, () => {
-      const line = statement();
-      void this.send(() => line);
+      const line = statement(), wrong = inputs.find(({ value }) => !isWord(value));
+      if (wrong) this.tell(tr`A key or a value must be one word without #. You typed “${wrong.value}”.`, true);
+      else void this.send(() => line);
     });
   }
 
@@ -112,7 +128,7 @@ export class ServiceTable extends Table {
     if (this.isBusy(letter)) return this.open(at, title, ...this.choices([[tr`End its trouble`, `calm ${letter}`], [tr`Release the held messages`, "release"]]), ...retire);
     const kind = h("select", { id: "trouble" }, ...troublesOf(run).map(([label, words]) => h("option", { value: words }, label)));
     const nth = h("input", { id: "nth", type: "number", min: 1, value: 1 }), isClerk = clerks.includes(letter);
-    const trouble = (): string => kind.value === "" ? "" : ` and ${kind.value}${Number(nth.value) > 1 ? ` nth ${nth.value}` : ""}`;
+    const trouble = (): string => kind.value === "" ? "" : ` and ${kind.value}${nth.value === "1" ? "" : ` nth ${nth.value}`}`;
     // A controller of lab 5 makes many calls for one change.
     const fields = [field(tr`trouble`, kind), labOf(run)?.startsWith("5") && !isClerk && field(tr`at its call`, nth)];
     this.open(at, title, ...fields, ...isClerk ? this.operations(letter, trouble) : this.changes(letter, trouble), ...retire);
@@ -120,7 +136,7 @@ export class ServiceTable extends Table {
 
   private keyInput(): HTMLInputElement {
     const element = input("key", this.lastKey);
-    element.addEventListener("input", () => { this.lastKey = element.value.trim(); });
+    element.addEventListener("input", () => { if (isWord(element.value)) this.lastKey = element.value; });
     return element;
   }
 
@@ -128,14 +144,18 @@ export class ServiceTable extends Table {
     if (labOf(this.now.run) === "RSM4") return this.choices([["submit", `submit ${letter}`]], trouble);
     const used = new Set(this.made.flat()), fresh = [..."xyzuvw"].find(name => !used.has(name)) ?? `v${this.now.view.done + 1}`;
     const key = this.keyInput(), value = input("value", fresh);
-    const buttons = operations(this.now.run, letter).map(([label, statement]) => this.choice(label, () => statement(key.value, value.value) + trouble()));
-    return [field(tr`key`, key), field(tr`value`, value), h("div", { class: "verbs" }, ...buttons)];
+    const write = (verb: string): HTMLElement => this.choice(verb, () => `${verb} ${letter} ${key.value} ${value.value}${trouble()}`, key, value);
+    const get = this.choice("get", () => `get ${letter} ${key.value}${trouble()}`, key), put = write("put");
+    onEnter(key, () => get.click());
+    onEnter(value, () => put.click());
+    return [field(tr`key`, key), field(tr`value`, value), h("div", { class: "verbs" }, get, put, !this.now.run.hasVersions && write("append"))];
   }
 
   private changes(letter: string, trouble: () => string): Child[] {
     const { run } = this.now, hasKeys = labOf(run) !== "4A", shard = hasKeys ? this.keyInput() : input("key", "0");
     const moves = groupIds(run).filter(id => hasShards(run, id))
-      .map(id => this.choice(tr`Move that shard to group ${id}`, () => `move-shard ${letter} ${shard.value} ${id}${trouble()}`));
+      .map(id => this.choice(tr`Move that shard to group ${id}`, () => `move-shard ${letter} ${shard.value} ${id}${trouble()}`, shard));
+    onEnter(shard, () => moves[0]?.focus());
     return [
       ...this.choices([...joinsAndLeaves(run, letter), [tr`Query the configuration`, `query ${letter}`]], trouble),
       moves.length > 0 && field(hasKeys ? tr`key or shard` : tr`shard`, shard), ...moves,

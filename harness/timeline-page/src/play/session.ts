@@ -6,7 +6,7 @@ export interface Position { servers: string; messages: Waiting[]; goal: { task: 
 export interface Snapshot {
   title: string; moves: string[]; done: number; position: Position | null; report: string | null;
   notice: string; is_refused: boolean; output: string; log: string;
-  undone: string; setup: number; next_exercise: string | null; kept_rule: Bilingual | null;
+  undone: string; setup: number; next_exercise: string | null; kept_rule: Bilingual | null; builds: number;
 }
 
 /** An event log without events. */

@@ -35,6 +35,12 @@ function location({ at, function: name, did, line, code }: Place, showsCode: boo
 /** Logs of earlier releases have guessed locations too. */
 export const placesOf = ({ failure }: Run): Place[] => failure?.line.places?.filter(({ basis }) => basis !== "guessed") ?? [];
 
+/** Whether the first location is the head of a function. Its code then has no line before it, and shows no action. */
+export function namesOnlyFunction(run: Run): boolean {
+  const [first] = placesOf(run);
+  return first?.code !== undefined && first.code[0]?.[0] === first.line;
+}
+
 /** The occasion of a location's line, unless a frame shows it. The line ran directly before its event. */
 function otherMoment(run: Run, { call }: Place, { since, step }: Frame): string | undefined {
   const event = call?.stop?.event, isInFrame = event === undefined || run.numbers[since]! <= event && event <= run.numbers[step]! + 1;

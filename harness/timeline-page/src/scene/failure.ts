@@ -5,7 +5,7 @@ import type { Run } from "../model.ts";
 import { isService } from "../service/lab.ts";
 import { observations } from "../service/picture.ts";
 import { eventBeforeInstant } from "../witness.ts";
-import { executedLines, locations, prints } from "./code.ts";
+import { executedLines, locations, namesOnlyFunction, prints } from "./code.ts";
 import { differences } from "./differences.ts";
 import { paperRule, reportDetails } from "./explanation.ts";
 import { type Frame, framesOf, openingOf } from "./frames.ts";
@@ -20,8 +20,9 @@ export function explanationOf(run: Run, frame: Frame, frames: Frame[]): Child[] 
     return [...observations(run, frame, frames), ...locations(run), ...paperRule(run), ...prints(run, frame), ...reportDetails(run)];
   }
   const isOfFault = frame.hasHeadline || frame.moves.length === 0, named = isOfFault ? locations(run, frame) : [];
+  const showsLines = named.length === 0 || namesOnlyFunction(run) && frame.moves.length > 0;
   return [
-    ...paperRule(run), ...differences(run, frame), ...named.length > 0 ? named : executedLines(run, frame),
+    ...paperRule(run), ...differences(run, frame), ...named, ...showsLines ? executedLines(run, frame) : [],
     ...prints(run, frame), ...isOfFault ? reportDetails(run) : [],
   ];
 }

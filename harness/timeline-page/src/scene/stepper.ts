@@ -53,6 +53,8 @@ export class Stepper implements View {
     this.element = h("div", { class: guide.isLesson ? "scene lesson" : "scene" }, left, this.now, this.board.element, this.aside, this.footer);
   }
 
+  get frame(): Frame { return this.guide.frames[this.position]!; }
+
   private allowed(position: number): number { return Math.min(position, this.guide.gate?.() ?? Infinity); }
 
   go(wanted: number): void {

@@ -8,6 +8,8 @@ import { activityAt, labOf, shardsOf } from "./lab.ts";
 
 export interface Meaning {
   kind: "operation" | "shard" | "own"; text: string; operation?: Operation; shard?: number;
+  /** The id of the group whose log has the shard. */
+  receiver?: string | undefined;
   /** The step in which a majority had the entry, with one of its leader's term. */
   committed?: number;
 }
@@ -21,12 +23,13 @@ function ofOperation(operation: Operation): Meaning {
   return { kind: "operation", text: ofClient(operation.line.client, callOf(operation, 10)), operation };
 }
 
-function ofLine(run: Run, { op, shard, sender, own }: LineOf<"entry">): Meaning | undefined {
-  const operation = run.operations.get(op ?? -1), source = /\d+$/.exec(run.servers[sender ?? -1]?.group?.name ?? "")?.[0];
+function ofLine(run: Run, { op, shard, server, sender, own }: LineOf<"entry">): Meaning | undefined {
+  const groupOf = (member = -1): string | undefined => /\d+$/.exec(run.servers[member]?.group?.name ?? "")?.[0];
+  const operation = run.operations.get(op ?? -1), source = groupOf(sender);
   if (operation) return ofOperation(operation);
   // In lab RSM4, no message carries an operation, so every entry looks like one of the servers' own.
   if (shard === undefined) return own && labOf(run) !== "RSM4" ? { kind: "own", text: tr`its own entry` } : undefined;
-  return { kind: "shard", shard, text: source === undefined ? tr`shard ${shard}` : tr`shard ${shard} from group ${source}` };
+  return { kind: "shard", shard, receiver: groupOf(server), text: source === undefined ? tr`shard ${shard}` : tr`shard ${shard} from group ${source}` };
 }
 
 function fromLog(run: Run): Map<string, Meaning> {

@@ -9,6 +9,8 @@ import type { WrongAnswer } from "./allowed.ts";
 import { clientName } from "./stage.ts";
 import { type Subject, type Task, isOpenAt } from "./subject.ts";
 
+type Position = Pick<Picture, "run" | "frame" | "hidesLater">;
+
 /** The logs of a test take more room than those of a scenario. */
 const ROWS_MAX = 6, ROWS_OF_TEST_MAX = 4;
 const ALLOWED_MAX = 4, RESULT_MAX = 36;
@@ -27,7 +29,7 @@ export function allowedText(run: Run, { operation, allowed }: WrongAnswer): stri
 }
 
 /** The tasks that the failure is about, then those under way, then those nearest before the frame. */
-function chosen({ run, frame, hidesLater }: Picture, { tasks, suspects, wrong }: Subject): Task[] {
+function chosen({ run, frame, hidesLater }: Position, { tasks, suspects, wrong }: Subject): Task[] {
   const known = hidesLater ? tasks.filter(task => task.from <= frame.step) : tasks, now = known.findLastIndex(task => task.from <= frame.step);
   const rank = (task: Task, position: number): number => {
     const { operation } = task, distance = position <= now ? now - position : ROWS_MAX + position - now;
@@ -38,7 +40,7 @@ function chosen({ run, frame, hidesLater }: Picture, { tasks, suspects, wrong }:
   return ranked.slice(0, run.moves.length > 0 ? ROWS_MAX : ROWS_OF_TEST_MAX).map(({ task }) => task).sort((a, b) => a.from - b.from);
 }
 
-export function history(picture: Picture, subject: Subject): Child[] {
+export function history(picture: Position, subject: Subject): Child[] {
   const { run, frame, hidesLater } = picture, { wrong } = subject;
   const tasks = chosen(picture, subject).map(task => hidesLater && isOpenAt(task, frame.step) ? { ...task, to: undefined } : task);
   // A get takes milliseconds and a hang takes 30 s, so the bars keep only the order of the calls and returns.

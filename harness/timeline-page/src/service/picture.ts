@@ -18,14 +18,19 @@ export function drawService(stage: HTMLElement, below: HTMLElement, picture: Pic
   // Without keys, the groups of a sharded store have only entries of their own. The log of a lesson leaves all entries out.
   const hasKeys = subject.keys.length > 0;
   const showsLogs = (hasKeys || run.groups.length === 0) && run.servers.some(server => server.cells.size > 0);
+  // A player has the history beside the picture, where the logs of three groups cannot push it off the screen.
   refill(below, ...hasKeys ? [] : configurations(run, frame.step),
-    ...showsLogs ? logs(run, frame, subject, teams, stage.clientWidth) : [], ...history(picture, subject));
+    ...showsLogs ? logs(run, frame, subject, teams, stage.clientWidth) : [], ...picture.moves ? [] : history(picture, subject));
 }
 
 /** The facts that show the failure. `frames` are all through which the reader steps. */
 export function observations(run: Run, frame: Frame, frames: Frame[]): Child[] {
   const { wrong } = subjectOf(run, frames), { failure, diagnosis } = run;
+  const { sentence = "", details = [] } = diagnosis?.line ?? {};
+  // The headline has the first line of the finding. The others may name the bug, and so may the rule among its details.
+  const finding = [...sentence.split("\n").slice(1), ...details.filter(line => line.startsWith("rule: "))];
   const facts = [
+    ...finding.map(line => capitalized(line).replace(/^rule: /, "Rule: ").replace(/\.?$/, ".")),
     // The headline has the first wrong action, if one is known.
     failure && diagnosis?.line.wrong_step && !wrong && capitalized(firstSentence(failure.line.text)[0]).replace(/\.?$/, "."),
     wrong && tr`${capitalized(wrong.operation.line.client)}'s ${callOf(wrong.operation)} returned ${resultText(run, wrong.operation)} (${allowedText(run, wrong)}).`,

@@ -7,9 +7,11 @@ import type { Run, Server } from "../model.ts";
 import { condition, groupOf, serverAt, termOf } from "../moment.ts";
 import type { Picture } from "../scene/cluster.ts";
 import { type Frame, drawnIn, faultLabel } from "../scene/frames.ts";
-import { content, party, shortened, span } from "../words.ts";
+import { callOf, content, party, shortened, span } from "../words.ts";
 import { arrows } from "./arrows.ts";
 import { type Call, callsOf, mainCalls } from "./calls.ts";
+import { resultText } from "./history.ts";
+import { sightingOf } from "./keys.ts";
 import { type Team, activityAt, hasStarted, ownerOf, shardOfKey, shardsOf, teamsOf } from "./lab.ts";
 import { type Subject, isOpenAt } from "./subject.ts";
 
@@ -24,6 +26,8 @@ export interface ServiceControls {
 
 /** Beyond this number, only the clients that act in the frame have a box. */
 const CLIENTS_MAX = 4;
+/** The keys that a group's box has room for. */
+const KEYS_MAX = 3;
 /** The number of calls whose messages can be opened. The timeline has all of them. */
 const RAW_MAX = 12;
 
@@ -61,7 +65,7 @@ class Stage {
   draw(stage: HTMLElement): Team[] {
     const teams = this.teams();
     refill(stage, h("div", { class: "clients" }, ...this.clients().map(name => this.client(name))),
-      h("div", { class: "teams" }, ...teams.map(team => this.team(team))), this.rawMessages());
+      h("div", { class: "teams" }, ...teams.map(team => this.team(team))), this.unplacedKeys(teams), this.rawMessages());
     if (stage.querySelector(".inferred")) stage.append(h("p", { class: "legend" }, inferredLegend()));
     stage.prepend(arrows(stage, this.elements, this.main));
     return teams;
@@ -118,7 +122,7 @@ class Stage {
       h("div", { class: "replicas" }, ...team.servers.map(server => this.server(team, server))),
       h("div", { class: "about" }, name, configuration !== undefined && h("small", {}, tr`reported: configuration ${configuration}`),
         team.id !== undefined && h("small", {}, shards.length === 0 ? tr`no shards` : shards.length === 1 ? tr`shard ${shards[0]!}` : tr`shards ${ranges(shards)}`)),
-      ...team.isKeeper ? [] : this.subject.keys.map(key => this.key(team, key)),
+      ...this.keys(team),
       ...this.main.filter(({ request }) => numbers.includes(request.from)).map(call => this.caption(call)),
       isFaulty && h("span", { class: "note wrong" }, faultLabel(frame), numbers.length > 1 && ` (S${frame.faulty})`));
   }
@@ -144,18 +148,36 @@ class Stage {
       isCut && h("small", { class: "troubled" }, tr`cut off`));
   }
 
-  /** A key in a group's box: whether the group has its shard, and what a new clerk has got from the group. */
+  /** The keys that have a box in no group. A store with one group has only one place for them. */
+  private unplacedKeys(teams: Team[]): Child {
+    const { run, frame } = this.picture, { keys, tasks } = this.subject;
+    const isUsed = (key: string): boolean => tasks.some(({ operation, from }) => operation?.line.key === key && from <= frame.step);
+    const unplaced = keys.filter(key => isUsed(key) && !teams.some(team => this.key(team, key)));
+    return run.groups.length > 0 && unplaced.length > 0
+      && h("p", { class: "unplaced" }, tr`Place unknown until a group answers: ${unplaced.map(key => shortened(key, 16)).join(", ")}`);
+  }
+
+  private keys(team: Team): Child[] {
+    const boxes = this.subject.keys.map(key => this.key(team, key)).filter(Boolean);
+    return [...boxes.slice(0, KEYS_MAX), boxes.length > KEYS_MAX && h("small", {}, tr`${boxes.length - KEYS_MAX} more`)];
+  }
+
+  /** A key in a group's box: what a new clerk has got from the group, or else the group's last answer to a clerk. */
   private key(team: Team, key: string): Child {
-    const { run, frame, frames } = this.picture, shard = shardOfKey(run, key);
+    if (team.isKeeper) return false;
+    const { run, frame, frames } = this.picture, shard = shardOfKey(run, key), name = shortened(key, 16);
+    const title = shard !== undefined && h("div", {}, tr`key ${name}, in shard ${shard}`);
     const answerIn = (at: Frame | undefined): GroupAnswer | undefined =>
       at?.reading?.answers.find(answer => answer.key === key && answer.group?.toString() === team.id);
     const answer = answerIn(frame), earlier = answerIn(frames[frames.indexOf(frame) - 1])?.result;
-    const owns = shard !== undefined && ownerOf(run, shard, frame.step) === team.id;
-    if (!owns && !answer) return false;
-    const isNew = earlier != null && earlier !== answer?.result, isWrong = frame.reading?.impossible === true && answer?.result != null;
-    return h("div", { class: `holding${owns || shard === undefined ? " owned" : ""}` },
-      owns && h("div", {}, tr`key ${shortened(key, 16)}, in shard ${shard}`),
-      answer && h("div", {}, h("small", {}, tr`a new clerk's get(${shortened(key, 16)}):`), " ",
+    if (!answer) {
+      const seen = sightingOf(run, key, frame.step);
+      return seen !== undefined && seen.group === team.id && h("div", { class: "holding owned" }, title,
+        h("div", {}, h("small", {}, tr`last answer:`), " ", h("code", {}, `${callOf(seen.operation, 16)} \u2192 ${resultText(run, seen.operation)}`)));
+    }
+    const isNew = earlier != null && earlier !== answer.result, isWrong = frame.reading?.impossible === true;
+    return h("div", { class: `holding${answer.result === null ? "" : " owned"}` }, answer.result !== null && title,
+      h("div", {}, h("small", {}, tr`a new clerk's get(${name}):`), " ",
         isNew && h("code", {}, `${shortened(earlier, 30)} \u2192 `),
         answer.result === null ? h("i", {}, tr`no result`) : h("code", { class: isWrong ? "troubled" : "" }, shortened(answer.result, 40))));
   }

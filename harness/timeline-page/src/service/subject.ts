@@ -10,14 +10,12 @@ export interface Task { client: string; call: string; began: number; from: numbe
 export interface Subject {
   /** In the order in which they begin. `from` and `to` are steps. */
   tasks: Task[];
+  /** Those of the failure come first, and then those that were used last. */
   keys: string[];
   /** The operations that the failure is about. */
   suspects: Set<Operation>;
   wrong: WrongAnswer | undefined;
 }
-
-/** The keys that a group's box has room for. */
-const KEYS_MAX = 3;
 
 const taskOf = (operation: Operation): Task =>
   ({ client: operation.line.client, call: callOf(operation), began: operation.from.t, from: operation.from.step, to: operation.to?.step, operation });
@@ -41,14 +39,14 @@ export function subjectOf(run: Run, frames: Frame[]): Subject {
   const all = [...run.operations.values()], isScenario = run.moves.length > 0, core = run.failure?.core ?? [];
   const messages = frames.flatMap(drawnIn), told = messages.flatMap(message => message.operation ?? []);
   // The key that fills a log for a snapshot is of no interest.
-  const used = [...new Set(all.map(({ line }) => line.key))].filter(key => !key.includes("-fill-"));
+  const used = [...new Set(all.map(({ line }) => line.key).reverse())].filter(key => !key.includes("-fill-"));
   const keys = isScenario ? used : [core.at(-1) ?? told.at(-1)].flatMap(operation => operation?.line.key ?? []);
   const wrong = wrongAnswerOf(run, keys), suspects = new Set([...core, ...isScenario ? [] : told, ...wrong ? [wrong.operation] : []]);
   const callers = [...new Set(messages.map(({ from }) => from))].filter(name => typeof name === "string");
   const operations = isScenario ? all : all.filter(operation => keys.includes(operation.line.key));
   const tasks = [...operations.map(taskOf), ...isScenario ? changesOfMoves(run) : changesOfTest(run, callers)];
   const first = [...suspects].map(({ line }) => line.key).filter(key => keys.includes(key));
-  return { tasks: tasks.sort((a, b) => a.from - b.from), keys: [...new Set([...first, ...keys])].slice(0, KEYS_MAX), suspects, wrong };
+  return { tasks: tasks.sort((a, b) => a.from - b.from), keys: [...new Set([...first, ...keys])], suspects, wrong };
 }
 
 export const isOpenAt = ({ from, to }: Task, step: number): boolean => from <= step && (to === undefined || to > step);

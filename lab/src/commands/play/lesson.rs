@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn a_lesson_is_a_counterexample_with_a_decisive_move() {
         let script = Script::new(&read("One-Vote").unwrap().scenario, &1.into());
-        assert!(script.is_counterexample());
+        assert!(script.text(0).starts_with("counterexample\n"));
         let decisive = Lesson::decisive(&script).unwrap();
         assert_eq!(script.statements()[decisive - 1], "exchange vote-reply 2 -> 1");
     }

@@ -74,6 +74,8 @@ pub(super) struct View {
     pub(super) next_exercise: Option<&'static str>,
     /// The rule of a lesson, if the present code has passed all its moves.
     pub(super) kept_rule: Option<Rule>,
+    /// How often the code was built again. A failure of an earlier build says nothing about this one.
+    pub(super) builds: usize,
 }
 
 /// Locks a session. A panic on one connection leaves it usable.
@@ -249,8 +251,7 @@ impl Session {
                     return Err(refusal(why));
                 }
                 End::Reached(_) | End::Failed { .. } => {
-                    let is_whole = count == self.script.moves.len() && matches!(replay.end, End::Reached(_));
-                    if is_whole && self.script.is_counterexample() {
+                    if matches!(replay.end, End::Reached(_)) && self.script.is_whole_counterexample(count) {
                         notice += "The counterexample passes: with your present code, none of its moves goes wrong.";
                     }
                     self.show(count, replay);
@@ -316,13 +317,14 @@ impl Session {
         self.replayer.suite = Suite::open(binary, package, &self.root)?;
         self.move_lines.clear();
         self.view.kept_rule = None;
-        let wanted = self.wanted;
-        if self.rule.is_some() {
-            // The verdict on a lesson needs all its moves. If one of them fails, it stays in view.
-            self.go_to(self.script.moves.len())?;
+        self.view.builds += 1;
+        // The verdict on a lesson or a counterexample needs all its moves. If one of them fails, it stays in view.
+        let (wanted, all) = (self.wanted, self.script.moves.len());
+        let is_judged = self.rule.is_some() || self.script.is_whole_counterexample(all);
+        let notice = self.go_to(if is_judged { all } else { wanted })?;
+        if wanted < self.wanted && self.view.report.is_none() {
+            self.go_to(wanted)?;
         }
-        let has_failed_lesson = self.rule.is_some() && self.view.report.is_some();
-        let notice = self.go_to(if has_failed_lesson { self.wanted } else { wanted })?;
         Ok(format!("Built again, and repeated {} of {} moves. {notice}", self.view.done, self.wanted))
     }
 

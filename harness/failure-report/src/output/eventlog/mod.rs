@@ -218,8 +218,10 @@ fn render(
         ..Header::default()
     };
     if let Some(order) = &order().scenario {
-        // The id of the build takes longer to compute than a move may take.
-        header.replay = format!("cargo lab play {} {seed}", order.file);
+        // The moves of a session, of a lesson or of a search are in no file that a command could name.
+        if !order.pauses && order.file.ends_with(".txt") {
+            header.replay = format!("cargo lab play {} {seed}", order.file);
+        }
         header.setup = Some(order.setup());
     } else {
         let debug = format!("debug {}@{}", arguments(run), seed_origin());
