@@ -180,6 +180,8 @@ pub struct Scenario {
     pub snapshots: bool,
     /// Whether it has the line `counterexample`, or `story`, which is its earlier name.
     pub is_counterexample: bool,
+    /// Whether that line names a check of the servers' actions.
+    pub(super) names_check: bool,
     pub(super) lines: Vec<Line>,
 }
 
@@ -188,7 +190,7 @@ impl Scenario {
     /// the line and what was expected there.
     pub fn parse(file: &str, text: &str, author: Author, servers: Option<usize>) -> Result<Self, String> {
         let text = text.trim_start_matches('\u{feff}');
-        let Beginning { take_over, is_counterexample, .. } = Beginning::of(file, text)?;
+        let Beginning { take_over, is_counterexample, check, .. } = Beginning::of(file, text)?;
         if take_over.is_some() != servers.is_some() {
             return Err(format!("{file}: only a student's own scenario can take over a test"));
         }
@@ -199,6 +201,7 @@ impl Scenario {
             servers: servers.unwrap_or(0),
             snapshots: false,
             is_counterexample,
+            names_check: check.is_some(),
             lines,
         };
         for (number, line) in (1..).zip(text.lines()) {

@@ -140,7 +140,7 @@ impl<'a> Scene<'a> {
 
     fn end_faults(&mut self) {
         self.calm();
-        let was_paused = self.pause.take().inspect(Pause::resume).is_some();
+        let was_paused = self.pause.take().inspect(|pause| pause.resume(false)).is_some();
         for server in self.cfg.all() {
             self.cfg.make_steady(server);
             if was_paused {
@@ -229,7 +229,7 @@ impl<'a> Scene<'a> {
             || matches!(line.statement, Wait(_) | WaitFact(_) | Nominate { .. } | Campaign { .. })
             || matches!(line.statement, MustLeader { .. } | MustFact(_) | MustPromptly(_) | MustMessage(_));
         match (&self.pause, &line.statement) {
-            (Some(pause), _) if waits => pause.resume(),
+            (Some(pause), _) if waits => pause.resume(self.scenario.names_check),
             // These call the servers' code, which may have to wait for a thread that sleeps.
             (
                 Some(pause),

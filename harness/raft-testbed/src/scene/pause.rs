@@ -16,6 +16,9 @@ use crate::testbed::Testbed;
 /// The time in which the servers do all that follows from one message or timer. Computing takes no virtual time.
 const MOMENT: Duration = Duration::from_millis(1);
 
+/// The time between two waiting messages that arrive one by one. It is less than the latency of a new message.
+const SPACING: Duration = Duration::from_micros(200);
+
 /// A little more than the usual time between heartbeats, and less than any election timeout.
 const HEARTBEAT: Duration = Duration::from_millis(120);
 
@@ -66,10 +69,18 @@ impl Pause {
     }
 
     /// Lets the cluster run. Messages that were put aside stay held.
-    pub(super) fn resume(&self) {
+    ///
+    /// The others arrive in one instant, or `one_by_one`. A check of actions needs the latter: if a leader gets two
+    /// replies at once, its variables do not show that it has committed after the first.
+    pub(super) fn resume(&self, one_by_one: bool) {
         self.rules.clear();
         self.run_clocks(|_| true);
-        self.in_flight().for_each(|id| _ = self.cfg.network().release(id));
+        for id in self.in_flight() {
+            self.cfg.network().release(id);
+            if one_by_one {
+                self.cfg.sleep(SPACING);
+            }
+        }
     }
 
     /// Lets the clocks of the servers that `runs` selects run, and stops the others.
