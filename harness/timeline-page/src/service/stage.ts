@@ -148,13 +148,13 @@ class Stage {
       isCut && h("small", { class: "troubled" }, tr`cut off`));
   }
 
-  /** The keys that have a box in no group. A store with one group has only one place for them. */
+  /** The keys that have a box in no group. A counterexample has none, because it asks every group. */
   private unplacedKeys(teams: Team[]): Child {
-    const { run, frame } = this.picture, { keys, tasks } = this.subject;
+    const { run, frame, moves } = this.picture, { keys, tasks } = this.subject;
     const isUsed = (key: string): boolean => tasks.some(({ operation, from }) => operation?.line.key === key && from <= frame.step);
     const unplaced = keys.filter(key => isUsed(key) && !teams.some(team => this.key(team, key)));
-    return run.groups.length > 0 && unplaced.length > 0
-      && h("p", { class: "unplaced" }, tr`Place unknown until a group answers: ${unplaced.map(key => shortened(key, 16)).join(", ")}`);
+    return (moves !== undefined || run.moves.length === 0) && run.groups.length > 0 && unplaced.length > 0
+      && h("div", { class: "unplaced" }, tr`Place unknown until a group answers: ${unplaced.map(key => shortened(key, 16)).join(", ")}`);
   }
 
   private keys(team: Team): Child[] {
