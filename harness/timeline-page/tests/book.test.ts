@@ -84,8 +84,8 @@ describe("the book", { skip }, () => {
 
   test("the player follows the book's theme", async () => {
     await open("lessons/one-vote.html");
+    await page.click("#mdbook-theme-toggle");
     for (const [theme, paper] of [["navy", "rgb(21, 23, 27)"], ["light", "rgb(255, 255, 255)"]]) {
-      await page.click("#mdbook-theme-toggle");
       await page.click(`#mdbook-theme-${theme}`);
       await (await player()).waitForFunction(colour => getComputedStyle(document.body).backgroundColor === colour, paper);
     }
