@@ -10,7 +10,7 @@ KINDS = {
     *("start", "crash", "links", "send", "deliver", "drop", "duplicate", "hold", "release", "state", "log", "compact"),
     *("progress", "apply", "apply-snapshot", "accept", "says", "variables", "move", "end"),
 }
-HEAD_FIELDS = {"schema", "version", "time", "servers", "left_out"}
+HEAD_FIELDS = {"schema", "version", "time", "servers", "left_out", "probed"}
 # A message's `text` has the solution's own fields, and `more_fields` says that there are some.
 PRIVATE_FIELDS = {"place", "notes", "more_fields"}
 # A move in which the cluster runs may have thousands of RPCs. The page shows only its end.

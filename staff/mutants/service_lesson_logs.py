@@ -1,7 +1,7 @@
 """Reduces the event log of a service's scenario to what its picture shows, without the solution's own words.
 
-Raft runs freely there, so nearly all of a log is heartbeats and queries. The picture takes the servers' logs from the
-lines `log` and `entry`, and draws only a few calls of each move.
+Raft runs freely there, so nearly all of a log is heartbeats and queries. The picture takes the servers' state from
+the lines that `lesson_truth.py` has written, and draws only a few calls of each move.
 """
 
 import re
@@ -12,11 +12,11 @@ from lesson_logs import Line
 
 # Only these kinds of lines stay, so that a kind which is added later shows nothing by accident.
 KINDS = {
-    *("start", "crash", "links", "state", "log", "compact", "entry", "snapshot"),
+    *("start", "crash", "links", "state", "log", "entry", "store"),
     *("op", "op-end", "activity", "move", "failure", "end"),
 }
 FATES = {"deliver", "drop", "hold", "release"}
-HEAD_FIELDS = ("schema", "version", "seed", "time", "servers", "left_out", "cast", "setup")
+HEAD_FIELDS = ("schema", "version", "seed", "time", "servers", "left_out", "cast", "setup", "probed")
 SEND_FIELDS = ("kind", "t", "n", "id", "call", "from", "to", "bytes")
 STATE_FIELDS = ("role", "term", "commit", "first", "last")
 FAILURE_FIELDS = ("kind", "t", "n", "core")
@@ -62,16 +62,7 @@ def reduced(name: str, lines: list[Line]) -> list[Line]:
             kept.append(renamed(line, call) if line["kind"] == "send" else line)
         elif line["kind"] in KINDS and operation_of(line) not in filling:
             kept += public(line, stores)
-    return with_fair_readings(with_short_setup(kept))
-
-
-def with_fair_readings(lines: list[Line]) -> list[Line]:
-    """If the results of writes alone are impossible, no order explains a reading either, but it is not to blame."""
-    core = {number for line in lines if line.get("kind") == "failure" for number in line.get("core", [])}
-    if core and all(line["op"] != "get" for line in lines if line.get("kind") == "op" and line["id"] in core):
-        for reading in filter(None, (line.get("reading") for line in lines)):
-            reading["impossible"] = False
-    return lines
+    return with_short_setup(kept)
 
 
 def with_short_setup(lines: list[Line]) -> list[Line]:
@@ -132,21 +123,18 @@ def renamed(send: Line, call: Call) -> Line:
 
 
 def public(line: Line, stores: set[int]) -> list[Line]:
-    """The line without commands, quotations and unused fields. The list is empty if nothing is left of it."""
+    """The line without quotations and unused fields. The list is empty if nothing is left of it."""
     match line["kind"]:
-        case "log" | "compact" | "entry" | "snapshot" if line["server"] not in stores:
+        case "log" | "entry" if line["server"] not in stores:
             return []
         case "activity" if line.get("lane", "").startswith("rule "):
             # The filter by which the harness controls the network, with its location.
             return []
-        case "log":
-            return [line | {"entries": [[index, term, None] for index, term, *_ in line["entries"]]}]
         case "state":
-            fields = STATE_FIELDS if line["server"] in stores else ("role", "term")
-            changed = {key: line[key] for key in fields if key in line}
+            changed = {key: line[key] for key in STATE_FIELDS if key in line}
             return [{key: line[key] for key in ("kind", "t", "n", "server")} | changed] if changed else []
         case "move":
-            move = {key: value for key, value in line.items() if key != "decisive"}
+            move = {key: value for key, value in line.items() if key not in ("decisive", "reading")}
             return [move | {"effects": [without_quotation(effect) for effect in line.get("effects", [])]}]
         case "failure":
             # The picture marks a wrong answer only in a run that has failed.

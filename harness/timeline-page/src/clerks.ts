@@ -16,7 +16,7 @@ const lettered = (text: string): string =>
 /** The fields with a name or a sentence of the harness. The student's prints and messages are not among them. */
 const FIELDS: Partial<Record<Line["kind"], string[]>> = {
   send: ["from", "to"], op: ["client"], activity: ["lane", "name"], phase: ["title"], line: ["thread"],
-  move: ["client", "text", "zh", "group", "effects"], diagnosis: ["text", "sentence", "details"],
+  move: ["client", "breaker", "text", "zh", "group", "effects"], diagnosis: ["text", "sentence", "details"],
   failure: ["text", "thread", "rows", "labels", "places"],
 };
 /** Such fields in the objects inside a line. */

@@ -11,7 +11,7 @@ import type { Run } from "./model.ts";
 import { differences } from "./scene/differences.ts";
 import { commandButton } from "./scene/failure.ts";
 import type { Frame } from "./scene/frames.ts";
-import { ruleBreaker } from "./scene/rule_breaker.ts";
+import { withMark } from "./scene/lesson_mark.ts";
 import { type Sequel, Stepper } from "./scene/stepper.ts";
 import { isService } from "./service/lab.ts";
 import { type Shell, type Tab, lazily } from "./shell.ts";
@@ -50,10 +50,7 @@ class Player {
   }
 
   private flawed(): Stepper {
-    const { lesson } = this, { run, frames: plain, decisive } = recorded(lesson, lesson.flawed), withRule = recorded(lesson, lesson.corrected);
-    const frames = plain.map((frame, position): Frame => position === decisive
-      ? { ...frame, kind: "wrong", goesWrong: true, faulty: ruleBreaker(run, frame, withRule.run, withRule.frames[withRule.decisive]) }
-      : { ...frame, kind: frame.kind === "wrong" ? "plain" : frame.kind, faulty: undefined });
+    const { lesson } = this, { run, frames: plain, decisive } = recorded(lesson, lesson.flawed), frames = withMark(run, plain);
     // The answer fills a small screen, so the harm never shares its frame.
     if (decisive === frames.length - 1) frames.push({ ...frames[decisive]!, text: tr`the run ends here`, effects: [], kind: "plain" });
     const predict = (choice: string): void => {

@@ -31,7 +31,18 @@ export interface Head {
   manual: string;
   /** One entry for each server. Empty in logs of earlier releases. */
   cast: Actor[];
+  /** Whether the log is that of a lesson, in which the servers have logged their own state. Nothing in it is inferred. */
+  probed: boolean;
 }
+
+/** The keys of one shard, or of a store without shards, and the numbers of the clerks in their table of requests. */
+export interface Part {
+  values: Record<string, string>; versions?: Record<string, number>; clerks?: number[]; shard?: number; status?: "served" | "outgoing" | "frozen";
+}
+/** The state of a service on one server. `owners` has the group of each shard, and `awaited` the shards that have yet to arrive. */
+export interface Store { parts: Part[]; configuration?: number; owners?: number[]; awaited?: number[] }
+/** What a command does that is no operation on a key. */
+export interface Deed { does: string; shard?: number; configuration?: number; groups?: number[] }
 
 /** A server's own variables, as its `inspect` shows them. */
 export interface Variables {
@@ -67,7 +78,8 @@ export type Line = Common & (
   | { kind: "activity"; lane?: string; server?: number; name: string | null }
   | { kind: "phase"; title: string }
   | { kind: "op"; id: number; client: string; op: string; key: string; value?: string; shard?: number }
-  | { kind: "entry"; server: number; index: Numeral; term: Numeral; op?: number; shard?: number; sender?: number; own?: boolean; committed?: number }
+  | { kind: "entry"; server: number; index: Numeral; term: Numeral; op?: number; shard?: number; sender?: number; own?: boolean; committed?: number } & Partial<Deed>
+  | { kind: "store"; server: number } & Store
   | { kind: "snapshot"; server: number; event: number; index: Numeral }
   | { kind: "op-end"; id: number; value: string | null }
   | { kind: "variables"; server: number } & Partial<Variables>
@@ -89,7 +101,7 @@ export interface SendLine extends Common {
 }
 export interface StateLine extends Common {
   kind: "state"; server: number; role?: Role; term?: Numeral; voted_for?: number | null; leader?: number | null;
-  commit?: Numeral; applied?: Numeral | null; first?: Numeral; last?: Numeral;
+  commit?: Numeral; applied?: Numeral | null; first?: Numeral; last?: Numeral; snapshot_lost?: boolean;
 }
 export interface LogLine extends Common {
   kind: "line"; server?: number; thread: string; level: string; target: string; text: string;
@@ -108,6 +120,8 @@ export interface MoveLine extends Common, Bilingual {
   /** In a service: the client whose operation it begins, what happened until the next move, and whether the service first goes wrong in it. */
   client?: string; effects?: Bilingual[]; decisive?: boolean;
   reading?: Reading;
+  /** In a lesson: the party that breaks the rule in this move. */
+  breaker?: Party;
 }
 /** What new clerks have got from each group after a move, in a copy of the run. */
 export interface Reading { impossible: boolean; answers: GroupAnswer[] }
@@ -221,6 +235,7 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   entry: {
     server: number, index: numeral, term: numeral, op: ifPresent(number), shard: ifPresent(number), sender: ifPresent(number), committed: ifPresent(number),
   },
+  store: { server: number, parts: listOf(record({ values: record({}), clerks: ifPresent(numbers) })), owners: ifPresent(numbers), awaited: ifPresent(numbers) },
   snapshot: { server: number, event: number, index: numeral },
   "op-end": { id: number, value: optional(text) },
   line: { thread: text, level: text, target: text, text },
@@ -310,7 +325,7 @@ export function parse(file: string): Log {
     head: {
       test: string("test"), seed, build: string("build"),
       time: string("time"), servers: count("servers"), replay: string("replay"), debug: string("debug"), play: string("play"), left_out: count("left_out"),
-      setup: string("setup"), manual: string("manual"), cast: cast(head["cast"]) ? head["cast"] as Actor[] : [],
+      setup: string("setup"), manual: string("manual"), cast: cast(head["cast"]) ? head["cast"] as Actor[] : [], probed: head["probed"] === true,
     },
     lines, notes,
   };

@@ -5,7 +5,7 @@
 // the state at any moment.
 import { Changes, above } from "./changes.ts";
 import { type Focus, focusOf } from "./focus.ts";
-import type { EndLine, Entry, FailureLine, Line, LineOf, Log, LogLine, Milestone, MoveLine, Numeral, Party, Role, SendLine, Variables } from "./log.ts";
+import type { EndLine, Entry, FailureLine, Line, LineOf, Log, LogLine, Milestone, MoveLine, Numeral, Party, Role, SendLine, Store, Variables } from "./log.ts";
 
 export interface Moment { step: number; t: number }
 export type Fate = "delivered" | "dropped" | "on its way";
@@ -41,6 +41,8 @@ export interface Call { request?: Message; others: Message[]; replies: Message[]
 export interface State {
   role: Role; term: Numeral; voted_for: number | null | undefined; leader: number | null | undefined;
   commit: Numeral; applied: Numeral | null; first: number; last: number;
+  /** In a lesson: its log begins after a snapshot that it no longer has. */
+  snapshot_lost?: boolean;
 }
 /** The variables of a server, the time at which they were read, and the number of the next event. */
 export interface Own extends Variables { t: number; n: number }
@@ -78,6 +80,8 @@ export interface Server {
   progress: Map<number, Changes<Progress>>;
   /** In a service: the last index of the snapshot that it has saved, whether or not a message shows it. */
   snapshot: Changes<number>;
+  /** In a lesson: the state of its service. */
+  store: Changes<Store>;
   /** The entry that the failure shows to be missing, although the server has acknowledged it. */
   lacks: Changes<Numeral>;
   /** The latest configuration in its log; `null` if it is unknown. Without changes if the members are fixed. */
@@ -276,7 +280,7 @@ class Builder {
         number: i, name: this.run.log.head.cast[i]?.name ?? `server ${i}`, raft: false,
         state: new Changes(), own: new Changes(), said: new Changes(), hasApplied: new Changes(), firstApplied: new Changes(),
         alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
-        snapshot: new Changes(), lacks: new Changes(), members: new Changes(), reconfigured: [], outside: [], dead: [], still: [],
+        snapshot: new Changes(), store: new Changes(), lacks: new Changes(), members: new Changes(), reconfigured: [], outside: [], dead: [], still: [],
       });
     }
     return servers[number];
@@ -313,6 +317,7 @@ class Builder {
       case "op": { const op: Operation = { line, from: now }; run.operations.set(line.id, op); this.operationsOf(line.client).push(op); break; }
       case "op-end": this.returned(line); break;
       case "snapshot": this.server(line.server)?.snapshot.set(this.stepBefore(line.event), Number(line.index)); break;
+      case "store": this.server(line.server)?.store.set(now.step, line); break;
       case "entry": run.namedEntries.push(line); break;
       case "line": run.lines.push({ line, moment: now }); run.lineTimes.push(now.t); break;
       case "failure": run.failure = { line, moment: now, evidence: [], core: [] }; break;

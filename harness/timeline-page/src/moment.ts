@@ -51,7 +51,7 @@ export function serverAt(run: Run, server: Server, step: number, heedsAnswers = 
     ...own && ofVariables(run, own),
     ...!alive && { role: "dead" },
   };
-  const lacks = (name: keyof State): boolean => server.raft && !(name in observed);
+  const lacks = (name: keyof State): boolean => server.raft && !run.log.head.probed && !(name in observed);
   return {
     ...(state ?? { role: "dead", term: 0, voted_for: undefined, leader: undefined, commit: 0, applied: null, first: 1, last: 0 }),
     ...observed,

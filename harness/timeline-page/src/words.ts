@@ -54,6 +54,12 @@ export function callOf({ line: { op, key, value }, version }: Operation, most = 
   return `${op}(${[...parts, ...version === undefined ? [] : [`version ${version}`]].join(", ")})`;
 }
 
+/** Numbers in order, as `0–4, 7`. */
+export function ranges(numbers: number[]): string {
+  const firsts = numbers.filter(number => !numbers.includes(number - 1)), lasts = numbers.filter(number => !numbers.includes(number + 1));
+  return firsts.map((first, position) => span(first, lasts[position]!)).join(", ");
+}
+
 /** Indexes from one to another: `4`, `4–7`. */
 export const span = (from: number, to: number): string => from === to ? `${from}` : `${from}\u2013${to}`;
 

@@ -14,7 +14,6 @@ import { type Run, type Value, modelOf } from "../src/model.ts";
 import { ownEffects, serverAt } from "../src/moment.ts";
 import { framesOf, framesOfMoves } from "../src/scene/frames.ts";
 import { basisOf } from "../src/scene/list.ts";
-import { ruleBreaker } from "../src/scene/rule_breaker.ts";
 import { eventBeforeInstant } from "../src/witness.ts";
 import { callOf, stepSentence } from "../src/words.ts";
 import { type Statement, ofFailure, ofTimeline } from "./openings.ts";
@@ -209,28 +208,6 @@ test("the effects of Raft's moves are observed, so no note calls them inferred",
   const run = runOf(flawed), frames = framesOfMoves(run, true);
   assert.ok(frames.some(({ effects }) => effects?.length));
   assert.deepEqual(basisOf(run, frames), []);
-});
-
-/** For each lesson of Raft, the server that breaks its rule. `null` if all servers break it together. */
-const RULE_BREAKERS: Record<string, number | null> = {
-  "candidate-yields": 1, "commit-bound": 0, "commit-index": 0, "commit-majority": 0, "conflicting-entries": 0, "election-restriction": 1,
-  "election-timeout": 1, "entries-after-snapshot": 1, "figure-8": 0, "heartbeats": 0, "late-append": 1, "leader-commit": 1, "majority": 0,
-  "match-index": 0, "new-term": 1, "next-index": 1, "one-vote": 2, "own-vote": 0, "prev-log-index": 2, "prev-log-term": 0, "repeated-append": 1,
-  "replaced-log": 0, "reset-match-index": 0, "restored-state": 2, "saved-log": 1, "saved-snapshot": 2, "saved-term": 2, "saved-vote": 2,
-  "split-vote": null, "stale-candidate": 1, "stale-leader": 2, "stale-snapshot": 1, "step-down": 0,
-};
-
-test("each lesson of Raft marks the server that breaks its rule, also if that is the receiver of a reply", () => {
-  const sources = "../../docs/lessons/sources", isOfRaft = (file: string) => /^lab = "2/m.test(readFileSync(`${sources}/${file}`, "utf8"));
-  const breaker = (name: string): number | null => {
-    const recording = stored(`../../staff/mutants/lessons/${name}.json.gz`);
-    const { flawed, corrected, decisive } = JSON.parse(recording) as Record<"flawed" | "corrected", string> & { decisive: number };
-    const frameOf = (run: Run) => framesOfMoves(run, true, decisive).find(({ moves }) => moves.includes(decisive))!;
-    const one = runOf(flawed), other = runOf(corrected);
-    return ruleBreaker(one, frameOf(one), other, frameOf(other)) ?? null;
-  };
-  const names = readdirSync(sources).filter(isOfRaft).map(file => file.replace(".toml", ""));
-  assert.deepEqual(Object.fromEntries(names.map(name => [name, breaker(name)])), RULE_BREAKERS);
 });
 
 // Regression test: such an action got the time of the log's first event, and its server was marked there.

@@ -31,6 +31,8 @@ export const SCENE: Record<string, string> = {
   "role": "角色",
   "nobody": "无",
   "snapshot": "快照",
+  "no snapshot": "没有快照",
+  "it is lost": "已丢失",
   "up to {}": "到 {} 为止",
   "none": "无",
   "votes": "票数",

@@ -33,7 +33,7 @@ export function valuesOf(run: Run, server: Server, step: number): Map<string, Sh
   const now = serverAt(run, server, step), { inferred } = now;
   const values = new Map([
     [tr`role`, condition(now)], ["current_term", shown(now.term, inferred.term)], ["voted_for", voteOf(now)],
-    [tr`snapshot`, shown(now.first > 1 ? tr`up to ${now.first - 1}` : tr`none`, inferred.log)], ["log", shown(logText(run, now, step), inferred.log)],
+    [tr`snapshot`, shown(now.first > 1 && !now.snapshot_lost ? tr`up to ${now.first - 1}` : tr`none`, inferred.log)], ["log", shown(logText(run, now, step), inferred.log)],
     ["commit_index", shown(now.commit, inferred.commit)], [appliedName(run, now), shown(now.applied ?? 0, inferred.applied)],
   ]);
   if (now.role === "candidate" && now.own?.votes != null) values.set(tr`votes`, shown(now.own.votes, false));

@@ -35,6 +35,8 @@ export interface Frame {
   /** The server that its finding names, and whether that server's action was wrong. If not, the bug only shows there. */
   faulty?: number | undefined;
   goesWrong?: boolean;
+  /** In a lesson: the clerk or controller whose action was wrong. */
+  faultyClient?: string;
   /** In a service: what has happened in its moves, and what new clerks read after them. */
   effects?: string[];
   reading?: Reading | undefined;

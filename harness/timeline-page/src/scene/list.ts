@@ -10,6 +10,7 @@ export type Sentence = Pick<Frame, "label" | "text" | "kind" | "effects">;
 
 /** The lines below a service's list, which say what is not observed. Effects and the rows of a finding speak of entries. */
 export function basisOf(run: Run, frames: Frame[]): HTMLElement[] {
+  if (run.log.head.probed) return [];
   const namesEntries = isService(run) && (frames.some(({ effects }) => effects?.length) || run.diagnosis?.line.text !== undefined);
   return [
     namesEntries && tr`Entries and shards are inferred from the bytes of messages, and commits from a majority's replies.`,

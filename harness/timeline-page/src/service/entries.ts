@@ -1,7 +1,7 @@
 // The meaning of the entries in a service's logs: an operation, a shard, or the service's own business.
 import { above } from "../changes.ts";
 import { tr } from "../language.ts";
-import type { LineOf } from "../log.ts";
+import type { Deed, LineOf } from "../log.ts";
 import { type Message, type Operation, type Run, entryKey } from "../model.ts";
 import { callOf, kindOf, shortened } from "../words.ts";
 import { activityAt, labOf, shardsOf } from "./lab.ts";
@@ -21,7 +21,17 @@ function ofOperation(operation: Operation): Meaning {
   return { kind: "operation", text: ofClient(operation.line.client, callOf(operation, 10)), operation };
 }
 
-function ofLine(run: Run, { op, shard, sender, own }: LineOf<"entry">): Meaning | undefined {
+/** A lesson knows what each command does. */
+function ofDeed({ does, shard = 0, configuration = 0, groups }: Deed): Meaning {
+  if (groups) return { kind: "operation", text: `${does}(${[...does === "move" ? [shard] : [], ...groups].join(", ")})` };
+  const ofShard: Record<string, string> = { install: tr`install shard ${shard}`, freeze: tr`freeze shard ${shard}`, delete: tr`delete shard ${shard}` };
+  if (does in ofShard) return { kind: "shard", shard, text: ofShard[does]! };
+  return { kind: "own", text: does === "enter" ? tr`enter config ${configuration}` : does === "fill" ? tr`long value` : tr`no-op` };
+}
+
+function ofLine(run: Run, line: LineOf<"entry">): Meaning | undefined {
+  const { op, shard, sender, own, does } = line;
+  if (does !== undefined) return ofDeed({ ...line, does });
   const operation = run.operations.get(op ?? -1), source = /\d+$/.exec(run.servers[sender ?? -1]?.group?.name ?? "")?.[0];
   if (operation) return ofOperation(operation);
   // In lab RSM4, no message carries an operation, so every entry looks like one of the servers' own.
@@ -74,7 +84,7 @@ const known = new WeakMap<Run, Map<string, Meaning>>();
 /** The meanings by `entryKey`. The log names entries by their keys, so it names none of the shard controller. */
 export function meaningsOf(run: Run): Map<string, Meaning> {
   const isController = shardsOf(run).length > 0 || run.activities.has("configuration");
-  const needsRequests = run.groups.length === 0 && (run.namedEntries.length === 0 || isController);
+  const needsRequests = !run.log.head.probed && run.groups.length === 0 && (run.namedEntries.length === 0 || isController);
   if (!known.has(run)) known.set(run, needsRequests ? fromRequests(run) : fromLog(run));
   return known.get(run)!;
 }

@@ -7,7 +7,7 @@ import type { Picture } from "../scene/cluster.ts";
 import { roughSeconds, shortened } from "../words.ts";
 import type { WrongAnswer } from "./allowed.ts";
 import { clientName } from "./stage.ts";
-import { type Subject, type Task, isOpenAt } from "./subject.ts";
+import { type Subject, type Task, hasStopped, isOpenAt } from "./subject.ts";
 
 /** The logs of a test take more room than those of a scenario. */
 const ROWS_MAX = 6, ROWS_OF_TEST_MAX = 4;
@@ -46,7 +46,8 @@ export function history(picture: Picture, subject: Subject): Child[] {
   const percent = (position: number): string => `${100 * position / steps.length}%`;
   const row = (task: Task): HTMLElement => {
     const { client, call, from, to, operation } = task, isWrong = to !== undefined && operation !== undefined && operation === wrong?.operation;
-    const result = to === undefined ? operation ? tr`no result` : tr`under way` : operation ? resultText(run, operation) : tr`has returned`;
+    const open = operation ? tr`no result` : hasStopped(run, client, frame.step) ? tr`has stopped` : tr`under way`;
+    const result = to === undefined ? open : operation ? resultText(run, operation) : tr`has returned`;
     const times = `${roughSeconds(task.began)} \u2013 ${to === undefined ? "" : roughSeconds(run.times[to]!)}`;
     const bar = h("i", { class: `period${operation ? "" : " change"}${to === undefined ? " endless" : ""}`, title: times }), cursor = h("i", { class: "cursor" });
     bar.style.left = percent(steps.indexOf(from));

@@ -10,8 +10,8 @@ import { type Meaning, meaningsOf } from "./entries.ts";
 import { type Team, shardOfKey } from "./lab.ts";
 import type { Subject } from "./subject.ts";
 
-/** `replaced` is the entry that the server had at this index before the frame. */
-interface Entry extends Cell { index: number; meaning: Meaning | undefined; isNew: boolean; replaced: Meaning | undefined }
+/** `replaced` is the entry that the server had at this index before the frame. An early entry is older than every operation. */
+interface Entry extends Cell { index: number; meaning: Meaning | undefined; isNew: boolean; isEarly: boolean; replaced: Meaning | undefined }
 /** `snapshot` is the last index that the server's snapshot is known to cover. */
 interface ServerLog { server: number; snapshot: number; entries: Map<number, Entry> }
 /** One index, or several that are folded. */
@@ -27,7 +27,8 @@ function logOf(run: Run, frame: Frame, server: Server): ServerLog {
   const entries = [...server.cells].flatMap(([index, changes]): [number, Entry][] => {
     const cell = changes.at(frame.step), earlier = changes.at(frame.since), isNew = earlier?.term !== cell?.term;
     const replaced = isNew && earlier ? meaningOf(index, earlier) : undefined;
-    return cell ? [[index, { ...cell, index, isNew, replaced, meaning: meaningOf(index, cell) }]] : [];
+    const isEarly = changes.steps[0]! < (run.operations.values().next().value?.from.step ?? 0);
+    return cell ? [[index, { ...cell, index, isNew, isEarly, replaced, meaning: meaningOf(index, cell) }]] : [];
   });
   const snapshot = Math.max(serverAt(run, server, frame.step).first - 1, server.snapshot.at(frame.step) ?? 0);
   return { server: server.number, snapshot, entries: new Map(entries) };
@@ -84,9 +85,11 @@ class Logs {
   }
 
   /** How much an entry matters to the frame. */
-  private rank({ meaning, isNew, replaced }: Entry): number {
+  private rank({ meaning, isNew, isEarly, replaced }: Entry): number {
     const { run, subject: { keys, suspects } } = this, operation = meaning?.operation;
     if (replaced?.kind === "operation") return 5;
+    // A lesson can name every entry. The early ones have only moved empty shards.
+    if (run.log.head.probed && (isEarly || meaning?.kind === "own")) return Number(isNew);
     if (meaning === undefined || meaning.kind === "own") return 0;
     if (meaning.kind === "shard") return keys.some(key => shardOfKey(run, key) === meaning.shard) ? 3 + Number(isNew) : 0;
     if (operation && !keys.includes(operation.line.key)) return 0;
@@ -100,11 +103,13 @@ class Logs {
     if (!first) return isCovered ? h("div", { class: "slot folded covered" }, tr`in the snapshot`) : h("div");
     const isOpen = !isCovered && !entries.some(isCommitted), place = span(first.index, entries.at(-1)!.index);
     const areOwn = entries.every(entry => entry.meaning?.kind === "own");
-    const folded = entries.length === 1 ? areOwn ? tr`its own entry` : tr`another entry` : areOwn ? tr`its own entries` : tr`other entries`;
+    const { probed } = this.run.log.head;
+    const folded = probed ? entries.length === 1 ? first.meaning!.text : tr`entries`
+      : entries.length === 1 ? areOwn ? tr`its own entry` : tr`another entry` : areOwn ? tr`its own entries` : tr`other entries`;
     const copies = isFolded ? [] : row.map(({ server, entries }) => ({ server, ...entries.get(first.index) })), lost = copies.find(copy => copy.replaced);
     const marks = [isFolded ? "folded" : first.meaning?.kind, isCovered && "covered", isOpen && "open", copies.some(copy => copy.isNew) && "new"];
     const state = isCovered ? tr`in the snapshot` : isOpen ? tr`not known to be committed` : isFolded ? undefined : tr`committed`;
-    return h("div", { class: ["slot striped", ...marks].filter(Boolean).join(" "), ...!isFolded && { title: first.command ?? "" } },
+    return h("div", { class: ["slot", !probed && "striped", ...marks].filter(Boolean).join(" "), ...!isFolded && { title: first.command ?? "" } },
       h("small", {}, isFolded ? place : `${place} \u00b7 ${tr`term ${first.term}`}`), isFolded ? folded : first.meaning?.text ?? folded,
       lost && h("small", {}, tr`S${lost.server} had`, " ", h("s", {}, lost.replaced!.text)),
       state !== undefined && h("span", { class: "unseen" }, ` (${state})`));
@@ -115,7 +120,7 @@ export function logs(run: Run, frame: Frame, subject: Subject, teams: Team[], wi
   const table = new Logs(run, frame, subject, width), rows = teams.filter(team => !team.isKeeper).flatMap(team => table.of(team));
   const has = (selector: string): boolean => rows.some(row => row.querySelector(selector));
   const legend = [
-    tr`stripes: inferred from messages`, has(".new") && tr`thick: new`, has(".open") && tr`dashed: not known to be committed`,
+    has(".striped") && tr`stripes: inferred from messages`, has(".new") && tr`thick: new`, has(".open") && tr`dashed: not known to be committed`,
     has(".covered") && tr`bar above: in a snapshot`,
   ];
   return rows.length === 0 ? [] : [

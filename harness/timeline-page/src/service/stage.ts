@@ -7,11 +7,12 @@ import type { Run, Server } from "../model.ts";
 import { condition, groupOf, serverAt, termOf } from "../moment.ts";
 import type { Picture } from "../scene/cluster.ts";
 import { type Frame, drawnIn, faultLabel } from "../scene/frames.ts";
-import { content, party, shortened, span } from "../words.ts";
+import { content, party, ranges, shortened } from "../words.ts";
 import { arrows } from "./arrows.ts";
 import { type Call, callsOf, mainCalls } from "./calls.ts";
 import { type Team, activityAt, hasStarted, ownerOf, shardOfKey, shardsOf, teamsOf } from "./lab.ts";
-import { type Subject, isOpenAt } from "./subject.ts";
+import { stores } from "./stores.ts";
+import { type Subject, hasStopped, isOpenAt } from "./subject.ts";
 
 /** What a click does, in `cargo lab play`. Each function gets the element that was clicked. */
 export interface ServiceControls {
@@ -42,19 +43,13 @@ function sideOf(run: Run, frame: Frame, team: Team, server: number): number[] {
 export const isCutByMove = (frame: Frame, team: Team, server: number): boolean =>
   team.servers.length > 1 && frame.cut.filter(pair => pair.includes(server)).length >= team.servers.length - 1;
 
-/** Numbers in order, as `0–4, 7`. */
-function ranges(numbers: number[]): string {
-  const firsts = numbers.filter(number => !numbers.includes(number - 1)), lasts = numbers.filter(number => !numbers.includes(number + 1));
-  return firsts.map((first, position) => span(first, lasts[position]!)).join(", ");
-}
-
 class Stage {
   private readonly elements = new Map<Party, HTMLElement>();
   private readonly calls: Call[];
   private readonly main: Call[];
 
   constructor(private readonly picture: Picture, private readonly subject: Subject) {
-    this.calls = callsOf(picture.run, picture.frame);
+    this.calls = callsOf(picture.run, picture.frame).filter(({ request }) => !hasStopped(picture.run, request.from, picture.frame.step));
     this.main = mainCalls(picture.run, this.calls, picture.frame);
   }
 
@@ -78,11 +73,15 @@ class Stage {
   }
 
   private client(name: string): HTMLElement {
-    const { frame, moves } = this.picture, calls = this.main.filter(({ request }) => request.from === name);
-    const task = this.subject.tasks.findLast(({ client, from, to }) => client === name && from <= frame.step && (to ?? Infinity) > frame.since);
-    const element = h(moves ? "button" : "div", { id: `client-${name.split(" ").at(-1)}`, class: `client${task || calls.length > 0 ? " busy" : ""}` },
+    const { run, frame, moves } = this.picture, calls = this.main.filter(({ request }) => request.from === name);
+    const isStopped = hasStopped(run, name, frame.step), isFaulty = frame.faultyClient === name;
+    const task = isStopped ? undefined
+      : this.subject.tasks.findLast(({ client, from, to }) => client === name && from <= frame.step && (to ?? Infinity) > frame.since);
+    const kind = isStopped ? " stopped" : isFaulty ? " faulty" : task || calls.length > 0 ? " busy" : "";
+    const element = h(moves ? "button" : "div", { id: `client-${name.split(" ").at(-1)}`, class: `client${kind}` },
       h("b", {}, shortened(clientName(name), 24)), task && h("code", {}, task.call), ...calls.map(call => this.caption(call)),
-      task && calls.length === 0 && isOpenAt(task, frame.step) && h("small", {}, tr`waits`));
+      task && calls.length === 0 && isOpenAt(task, frame.step) && h("small", {}, tr`waits`),
+      isStopped && h("small", {}, tr`has stopped`), isFaulty && h("span", { class: "note wrong" }, faultLabel(frame)));
     element.addEventListener("click", () => moves?.client(name, element));
     this.elements.set(name, element);
     return element;
@@ -116,9 +115,11 @@ class Stage {
     const isFaulty = numbers.includes(frame.faulty!);
     return h("div", { class: `team${team.isKeeper ? " keeper" : ""}${isFaulty ? " faulty" : ""}`, role: "group", "aria-label": team.name },
       h("div", { class: "replicas" }, ...team.servers.map(server => this.server(team, server))),
-      h("div", { class: "about" }, name, configuration !== undefined && h("small", {}, tr`reported: configuration ${configuration}`),
-        team.id !== undefined && h("small", {}, shards.length === 0 ? tr`no shards` : shards.length === 1 ? tr`shard ${shards[0]!}` : tr`shards ${ranges(shards)}`)),
-      ...team.isKeeper ? [] : this.subject.keys.map(key => this.key(team, key)),
+      ...run.log.head.probed ? [h("div", { class: "about" }, name), ...stores(run, team, frame.step, this.subject.keys)] : [
+        h("div", { class: "about" }, name, configuration !== undefined && h("small", {}, tr`reported: configuration ${configuration}`),
+          team.id !== undefined && h("small", {}, shards.length === 0 ? tr`no shards` : shards.length === 1 ? tr`shard ${shards[0]!}` : tr`shards ${ranges(shards)}`)),
+        ...team.isKeeper ? [] : this.subject.keys.map(key => this.key(team, key)),
+      ],
       ...this.main.filter(({ request }) => numbers.includes(request.from)).map(call => this.caption(call)),
       isFaulty && h("span", { class: "note wrong" }, faultLabel(frame), numbers.length > 1 && ` (S${frame.faulty})`));
   }
@@ -139,6 +140,7 @@ class Stage {
     const hasRestarted = server.alive.steps.some((step, position) => position > 0 && server.alive.values[position] && frame.since < step && step <= frame.step);
     const remarks = !alive ? [tr`down`] : [
       ...role === "leader" ? [marked(shown(tr`leader`, now.inferred.role)), marked(termOf(now))] : [], ...hasRestarted ? [tr`restart`] : [], ...isApart ? [`{${side.join(",")}}`] : [],
+      ...run.log.head.probed && raft && !team.isKeeper ? [`commit ${now.commit}`] : [],
     ];
     return h("div", { class: `replica${isCut ? " cut" : ""}` }, disc, ...remarks.map(text => h("small", {}, text)),
       isCut && h("small", { class: "troubled" }, tr`cut off`));

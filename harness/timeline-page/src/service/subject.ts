@@ -1,4 +1,5 @@
 // The part of a service's run that its picture shows: the keys, the clients and their tasks.
+import type { Party } from "../log.ts";
 import type { Operation, Run } from "../model.ts";
 import { type Frame, drawnIn } from "../scene/frames.ts";
 import { callOf } from "../words.ts";
@@ -50,5 +51,9 @@ export function subjectOf(run: Run, frames: Frame[]): Subject {
   const first = [...suspects].map(({ line }) => line.key).filter(key => keys.includes(key));
   return { tasks: tasks.sort((a, b) => a.from - b.from), keys: [...new Set([...first, ...keys])].slice(0, KEYS_MAX), suspects, wrong };
 }
+
+/** Whether a move has stopped a controller for good. Its thread still runs, but none of its calls arrives. */
+export const hasStopped = (run: Run, party: Party, step: number): boolean =>
+  run.moves.some(move => move.step <= step && move.line.statement === `${party}`.replace(/^controller /, "retire "));
 
 export const isOpenAt = ({ from, to }: Task, step: number): boolean => from <= step && (to === undefined || to > step);
