@@ -176,7 +176,9 @@ class Drawing {
     const box = this.boxOf(party);
     if (!box) return;
     const outwards = { x: box.x + (box.x < this.size.width / 2 - 1 ? -1 : 1) * box.width / 2, y: box.y };
-    this.add(h("div", { class: `note ${kind}` }, text), outwards, NOTE_REACH);
+    const note = h("div", { class: `note ${kind}` }, text);
+    // A node at the edge of a narrow stage may have room only on its inner side.
+    if (!this.add(note, outwards, NOTE_REACH)) this.add(note, box, NOTE_REACH + box.width / 2);
   }
 
   private addNotes(): void {
