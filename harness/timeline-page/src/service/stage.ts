@@ -7,11 +7,14 @@ import type { Run, Server } from "../model.ts";
 import { condition, groupOf, serverAt, termOf } from "../moment.ts";
 import type { Picture } from "../scene/cluster.ts";
 import { type Frame, drawnIn, faultLabel } from "../scene/frames.ts";
-import { content, party, shortened, span } from "../words.ts";
+import { callOf, content, party, ranges, shortened } from "../words.ts";
 import { arrows } from "./arrows.ts";
 import { type Call, callsOf, mainCalls } from "./calls.ts";
+import { resultText } from "./history.ts";
+import { sightingOf } from "./keys.ts";
 import { type Team, activityAt, hasStarted, ownerOf, shardOfKey, shardsOf, teamsOf } from "./lab.ts";
-import { type Subject, isOpenAt } from "./subject.ts";
+import { stores } from "./stores.ts";
+import { type Subject, hasStopped, isOpenAt } from "./subject.ts";
 
 /** What a click does, in `cargo lab play`. Each function gets the element that was clicked. */
 export interface ServiceControls {
@@ -24,6 +27,8 @@ export interface ServiceControls {
 
 /** Beyond this number, only the clients that act in the frame have a box. */
 const CLIENTS_MAX = 4;
+/** The keys that a group's box has room for. */
+const KEYS_MAX = 3;
 /** The number of calls whose messages can be opened. The timeline has all of them. */
 const RAW_MAX = 12;
 
@@ -42,26 +47,20 @@ function sideOf(run: Run, frame: Frame, team: Team, server: number): number[] {
 export const isCutByMove = (frame: Frame, team: Team, server: number): boolean =>
   team.servers.length > 1 && frame.cut.filter(pair => pair.includes(server)).length >= team.servers.length - 1;
 
-/** Numbers in order, as `0–4, 7`. */
-function ranges(numbers: number[]): string {
-  const firsts = numbers.filter(number => !numbers.includes(number - 1)), lasts = numbers.filter(number => !numbers.includes(number + 1));
-  return firsts.map((first, position) => span(first, lasts[position]!)).join(", ");
-}
-
 class Stage {
   private readonly elements = new Map<Party, HTMLElement>();
   private readonly calls: Call[];
   private readonly main: Call[];
 
   constructor(private readonly picture: Picture, private readonly subject: Subject) {
-    this.calls = callsOf(picture.run, picture.frame);
+    this.calls = callsOf(picture.run, picture.frame).filter(({ request }) => !hasStopped(picture.run, request.from, picture.frame.step));
     this.main = mainCalls(picture.run, this.calls, picture.frame);
   }
 
   draw(stage: HTMLElement): Team[] {
     const teams = this.teams();
     refill(stage, h("div", { class: "clients" }, ...this.clients().map(name => this.client(name))),
-      h("div", { class: "teams" }, ...teams.map(team => this.team(team))), this.rawMessages());
+      h("div", { class: "teams" }, ...teams.map(team => this.team(team))), this.unplacedKeys(teams), this.rawMessages());
     if (stage.querySelector(".inferred")) stage.append(h("p", { class: "legend" }, inferredLegend()));
     stage.prepend(arrows(stage, this.elements, this.main));
     return teams;
@@ -78,11 +77,15 @@ class Stage {
   }
 
   private client(name: string): HTMLElement {
-    const { frame, moves } = this.picture, calls = this.main.filter(({ request }) => request.from === name);
-    const task = this.subject.tasks.findLast(({ client, from, to }) => client === name && from <= frame.step && (to ?? Infinity) > frame.since);
-    const element = h(moves ? "button" : "div", { id: `client-${name.split(" ").at(-1)}`, class: `client${task || calls.length > 0 ? " busy" : ""}` },
+    const { run, frame, moves } = this.picture, calls = this.main.filter(({ request }) => request.from === name);
+    const isStopped = hasStopped(run, name, frame.step), isFaulty = frame.faultyClient === name;
+    const task = isStopped ? undefined
+      : this.subject.tasks.findLast(({ client, from, to }) => client === name && from <= frame.step && (to ?? Infinity) > frame.since);
+    const kind = isStopped ? " stopped" : isFaulty ? " faulty" : task || calls.length > 0 ? " busy" : "";
+    const element = h(moves ? "button" : "div", { id: `client-${name.split(" ").at(-1)}`, class: `client${kind}` },
       h("b", {}, shortened(clientName(name), 24)), task && h("code", {}, task.call), ...calls.map(call => this.caption(call)),
-      task && calls.length === 0 && isOpenAt(task, frame.step) && h("small", {}, tr`waits`));
+      task && calls.length === 0 && isOpenAt(task, frame.step) && h("small", {}, tr`waits`),
+      isStopped && h("small", {}, tr`has stopped`), isFaulty && h("span", { class: "note wrong" }, faultLabel(frame)));
     element.addEventListener("click", () => moves?.client(name, element));
     this.elements.set(name, element);
     return element;
@@ -116,9 +119,11 @@ class Stage {
     const isFaulty = numbers.includes(frame.faulty!);
     return h("div", { class: `team${team.isKeeper ? " keeper" : ""}${isFaulty ? " faulty" : ""}`, role: "group", "aria-label": team.name },
       h("div", { class: "replicas" }, ...team.servers.map(server => this.server(team, server))),
-      h("div", { class: "about" }, name, configuration !== undefined && h("small", {}, tr`reported: configuration ${configuration}`),
-        team.id !== undefined && h("small", {}, shards.length === 0 ? tr`no shards` : shards.length === 1 ? tr`shard ${shards[0]!}` : tr`shards ${ranges(shards)}`)),
-      ...team.isKeeper ? [] : this.subject.keys.map(key => this.key(team, key)),
+      ...run.log.head.probed ? [h("div", { class: "about" }, name), ...stores(run, team, frame.step, this.subject.keys)] : [
+        h("div", { class: "about" }, name, configuration !== undefined && h("small", {}, tr`reported: configuration ${configuration}`),
+          team.id !== undefined && h("small", {}, shards.length === 0 ? tr`no shards` : shards.length === 1 ? tr`shard ${shards[0]!}` : tr`shards ${ranges(shards)}`)),
+        ...this.keys(team),
+      ],
       ...this.main.filter(({ request }) => numbers.includes(request.from)).map(call => this.caption(call)),
       isFaulty && h("span", { class: "note wrong" }, faultLabel(frame), numbers.length > 1 && ` (S${frame.faulty})`));
   }
@@ -139,23 +144,42 @@ class Stage {
     const hasRestarted = server.alive.steps.some((step, position) => position > 0 && server.alive.values[position] && frame.since < step && step <= frame.step);
     const remarks = !alive ? [tr`down`] : [
       ...role === "leader" ? [marked(shown(tr`leader`, now.inferred.role)), marked(termOf(now))] : [], ...hasRestarted ? [tr`restart`] : [], ...isApart ? [`{${side.join(",")}}`] : [],
+      ...run.log.head.probed && raft && !team.isKeeper ? [`commit ${now.commit}`] : [],
     ];
     return h("div", { class: `replica${isCut ? " cut" : ""}` }, disc, ...remarks.map(text => h("small", {}, text)),
       isCut && h("small", { class: "troubled" }, tr`cut off`));
   }
 
-  /** A key in a group's box: whether the group has its shard, and what a new clerk has got from the group. */
+  /** The keys that have a box in no group. A counterexample has none, because it asks every group. */
+  private unplacedKeys(teams: Team[]): Child {
+    const { run, frame, moves } = this.picture, { keys, tasks } = this.subject;
+    const isUsed = (key: string): boolean => tasks.some(({ operation, from }) => operation?.line.key === key && from <= frame.step);
+    const unplaced = keys.filter(key => isUsed(key) && !teams.some(team => this.key(team, key)));
+    return (moves !== undefined || run.moves.length === 0) && run.groups.length > 0 && unplaced.length > 0
+      && h("div", { class: "unplaced" }, tr`Place unknown until a group answers: ${unplaced.map(key => shortened(key, 16)).join(", ")}`);
+  }
+
+  private keys(team: Team): Child[] {
+    const boxes = this.subject.keys.map(key => this.key(team, key)).filter(Boolean);
+    return [...boxes.slice(0, KEYS_MAX), boxes.length > KEYS_MAX && h("small", {}, tr`${boxes.length - KEYS_MAX} more`)];
+  }
+
+  /** A key in a group's box: what a new clerk has got from the group, or else the group's last answer to a clerk. */
   private key(team: Team, key: string): Child {
-    const { run, frame, frames } = this.picture, shard = shardOfKey(run, key);
+    if (team.isKeeper) return false;
+    const { run, frame, frames } = this.picture, shard = shardOfKey(run, key), name = shortened(key, 16);
+    const title = shard !== undefined && h("div", {}, tr`key ${name}, in shard ${shard}`);
     const answerIn = (at: Frame | undefined): GroupAnswer | undefined =>
       at?.reading?.answers.find(answer => answer.key === key && answer.group?.toString() === team.id);
     const answer = answerIn(frame), earlier = answerIn(frames[frames.indexOf(frame) - 1])?.result;
-    const owns = shard !== undefined && ownerOf(run, shard, frame.step) === team.id;
-    if (!owns && !answer) return false;
-    const isNew = earlier != null && earlier !== answer?.result, isWrong = frame.reading?.impossible === true && answer?.result != null;
-    return h("div", { class: `holding${owns || shard === undefined ? " owned" : ""}` },
-      owns && h("div", {}, tr`key ${shortened(key, 16)}, in shard ${shard}`),
-      answer && h("div", {}, h("small", {}, tr`a new clerk's get(${shortened(key, 16)}):`), " ",
+    if (!answer) {
+      const seen = sightingOf(run, key, frame.step);
+      return seen !== undefined && seen.group === team.id && h("div", { class: "holding owned" }, title,
+        h("div", {}, h("small", {}, tr`last answer:`), " ", h("code", {}, `${callOf(seen.operation, 16)} \u2192 ${resultText(run, seen.operation)}`)));
+    }
+    const isNew = earlier != null && earlier !== answer.result, isWrong = frame.reading?.impossible === true;
+    return h("div", { class: `holding${answer.result === null ? "" : " owned"}` }, answer.result !== null && title,
+      h("div", {}, h("small", {}, tr`a new clerk's get(${name}):`), " ",
         isNew && h("code", {}, `${shortened(earlier, 30)} \u2192 `),
         answer.result === null ? h("i", {}, tr`no result`) : h("code", { class: isWrong ? "troubled" : "" }, shortened(answer.result, 40))));
   }
