@@ -1,8 +1,7 @@
 """Adds the statements of `lessons/probes.toml` to a solution, so that it logs its own state."""
 
-from pathlib import Path
-
 import tomllib
+from pathlib import Path
 
 PROBES = Path("staff/mutants/lessons/probes.toml")
 
