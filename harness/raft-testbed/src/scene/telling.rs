@@ -357,8 +357,8 @@ mod tests {
     fn a_timer_is_restarted_only_if_its_deadline_moves() {
         let now = std::time::Instant::now();
         let state = |event, due_ms, left_ms| {
-            let mut variables = labnode::Variables::default();
-            variables.election_due = Some(now + Duration::from_millis(due_ms));
+            let election_due = Some(now + Duration::from_millis(due_ms));
+            let variables = labnode::Variables { election_due, ..Default::default() };
             let (values, time_left) = (Values::of(variables).into(), Some(Duration::from_millis(left_ms)));
             Some(IdleState { event, values, time_left, ..IdleState::default() })
         };
