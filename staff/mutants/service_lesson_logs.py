@@ -27,6 +27,7 @@ GIVEN_CALLS = {"get", "put", "freeze", "install", "delete", "query", "change"}
 FILLER = "clerk 18"
 # A caller tries the servers of a group in turn, so one of its last three calls has reached the leader.
 LAST_CALLS = 3
+COMMIT = re.compile(r"(?:(?P<group>group \d+) commits|.* is committed) .*?at index (?P<index>\d+)")
 # A refusal is quoted from the solution's reply.
 REFUSALS = {
     "text": (r"^(group \d+) answers (.*) with .*", r"\1 refuses \2"),
@@ -62,7 +63,7 @@ def reduced(name: str, lines: list[Line]) -> list[Line]:
             kept.append(renamed(line, call) if line["kind"] == "send" else line)
         elif line["kind"] in KINDS and operation_of(line) not in filling:
             kept += public(line, stores)
-    return with_short_setup(kept)
+    return with_true_commits(with_short_setup(kept), groups)
 
 
 def with_short_setup(lines: list[Line]) -> list[Line]:
@@ -72,6 +73,27 @@ def with_short_setup(lines: list[Line]) -> list[Line]:
     for move in moves[: uses_key.index(True) if any(uses_key) else 0]:
         move["effects"] = []
     return lines
+
+
+def with_true_commits(lines: list[Line], groups: list[str | None]) -> list[Line]:
+    """The harness infers a commit from messages. Its sentence stays only if a server has made it by the move's end."""
+    highest: dict[str | None, int] = {}
+    after_moves: list[tuple[Line, dict[str | None, int]]] = []
+    for line in lines[1:]:
+        if line["kind"] == "move":
+            highest = dict(highest)
+            after_moves.append((line, highest))
+        elif line["kind"] == "state":
+            group = groups[line["server"]]
+            highest[group] = max(highest.get(group, 0), line.get("commit", 0))
+    for move, commits in after_moves:
+        move["effects"] = [effect for effect in move["effects"] if not is_ahead(effect["text"], commits)]
+    return lines
+
+
+def is_ahead(sentence: str, commits: dict[str | None, int]) -> bool:
+    claim = COMMIT.match(sentence)
+    return claim is not None and int(claim["index"]) > commits[claim["group"]]
 
 
 def operation_of(line: Line) -> int | None:

@@ -11,7 +11,7 @@ import type { Run } from "./model.ts";
 import { differences } from "./scene/differences.ts";
 import { commandButton } from "./scene/failure.ts";
 import type { Frame } from "./scene/frames.ts";
-import { withMark } from "./scene/lesson_mark.ts";
+import { breakerOf, withMark } from "./scene/lesson_mark.ts";
 import { type Sequel, Stepper } from "./scene/stepper.ts";
 import { isService } from "./service/lab.ts";
 import { type Shell, type Tab, lazily } from "./shell.ts";
@@ -62,7 +62,7 @@ class Player {
       const { prediction } = this, rest = [glossary(lesson, run, position === 0), ...changesIn(run, frame)];
       const flaw = box("", tr`The mistake in this code`, paragraph(lesson.flaw));
       if (position < decisive - 1) return [flaw, ...rest];
-      if (prediction === undefined) return [questionBox(lesson, predict), ...rest];
+      if (prediction === undefined) return [questionBox(lesson, predict), h("div", { class: "further" }, ...rest)];
       if (position < decisive) return [flaw, answerBox(lesson, prediction, true), ...rest];
       if (position === decisive) return [answerBox(lesson, prediction, false), ruleBox(lesson), ...rest];
       const harm = position === frames.length - 1 && box("harm", tr`✖ The harm`, paragraph(lesson.harm));
@@ -70,7 +70,7 @@ class Player {
     };
     const stepper: Stepper = new Stepper({
       id: "flawed", run, frames, opening: location.hash.startsWith("#corrected") && this.prediction === undefined ? decisive - 1 : 0, beside,
-      isLesson: true, moved, hidesLater: true, gate: () => this.prediction === undefined ? decisive - 1 : undefined,
+      isLesson: true, moved, hidesLater: true, protagonist: breakerOf(run), gate: () => this.prediction === undefined ? decisive - 1 : undefined,
       sequel: { label: tr`See the same moves with the rule →`, go: () => void this.shell.choose("corrected") },
     });
     return stepper;
@@ -87,6 +87,7 @@ class Player {
     ];
     return new Stepper({
       id: "corrected", run, frames, opening: Math.max(decisive, 0), beside, sequel, isLesson: true, moved,
+      protagonist: breakerOf(recorded(lesson, lesson.flawed).run),
       offer: () => commandButton("lesson", tr`Try it on your own code`, lesson.command),
     });
   }

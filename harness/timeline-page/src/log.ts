@@ -39,8 +39,13 @@ export interface Head {
 export interface Part {
   values: Record<string, string>; versions?: Record<string, number>; clerks?: number[]; shard?: number; status?: "served" | "outgoing" | "frozen";
 }
-/** The state of a service on one server. `owners` has the group of each shard, and `awaited` the shards that have yet to arrive. */
-export interface Store { parts: Part[]; configuration?: number; owners?: number[]; awaited?: number[] }
+/**
+ * The state of a service on one server. `owners` has the group of each shard, and `awaited` the shards that have yet to
+ * arrive. `next` is a configuration that is stored, but not published.
+ */
+export interface Store {
+  parts: Part[]; configuration?: number; owners?: number[]; awaited?: number[]; next?: { configuration: number; owners: number[] };
+}
 /** What a command does that is no operation on a key. */
 export interface Deed { does: string; shard?: number; configuration?: number; groups?: number[] }
 
@@ -235,7 +240,10 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   entry: {
     server: number, index: numeral, term: numeral, op: ifPresent(number), shard: ifPresent(number), sender: ifPresent(number), committed: ifPresent(number),
   },
-  store: { server: number, parts: listOf(record({ values: record({}), clerks: ifPresent(numbers) })), owners: ifPresent(numbers), awaited: ifPresent(numbers) },
+  store: {
+    server: number, parts: listOf(record({ values: record({}), clerks: ifPresent(numbers) })), owners: ifPresent(numbers), awaited: ifPresent(numbers),
+    next: ifPresent(record({ configuration: number, owners: numbers })),
+  },
   snapshot: { server: number, event: number, index: numeral },
   "op-end": { id: number, value: optional(text) },
   line: { thread: text, level: text, target: text, text },

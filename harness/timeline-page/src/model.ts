@@ -398,7 +398,8 @@ class Builder {
   /** Lets the inferred state replace variables from the moment at which they were out of date, unless the next ones follow at once. */
   private endRead(server: number, nextAt = Infinity): void {
     const acted = this.reads.get(server)?.acted;
-    if (acted && nextAt - acted.t > ACTION_MAX_MICROS) this.server(server)?.own.set(acted.step, undefined);
+    // A lesson infers nothing. Its test compares these variables with its probes at every move.
+    if (acted && !this.run.log.head.probed && nextAt - acted.t > ACTION_MAX_MICROS) this.server(server)?.own.set(acted.step, undefined);
     this.reads.delete(server);
   }
 

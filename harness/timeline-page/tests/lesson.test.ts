@@ -114,6 +114,15 @@ describe("the player of the lessons", { skip }, () => {
     assert.notDeepEqual(await hiddenParts(page), []);
   });
 
+  test("a phone shows the logs of the group that goes wrong", async () => {
+    for (const lesson of ["late-shard", "delete-after-commit", "silent-group"]) {
+      await open(lesson, { viewport: PHONE });
+      await answer(0);
+      const group = await page.locator(".team.faulty").getAttribute("aria-label"), rows = `.log:has(b:text-is("${group}"))`;
+      assert.ok(await isOnScreen(`${rows} >> nth=0`) && await isOnScreen(`${rows} >> nth=-1`), lesson);
+    }
+  });
+
   test("a reload and the other language keep the tab and the move", async () => {
     await open("figure-8");
     await answer(0);
@@ -177,6 +186,7 @@ describe("the player of the lessons", { skip }, () => {
         await open(lesson, { viewport, language });
         await page.keyboard.press("End");
         await check(".question .asked");
+        if (!await isOnScreen(".question .choice:last-child")) faults.push(`${lesson}: its last choice is not on the screen`);
         await answer(part<Lesson>(lesson).right === 0 ? 1 : 0);
         await check(".answer .right");
         await page.keyboard.press("End");

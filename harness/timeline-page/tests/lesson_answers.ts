@@ -51,7 +51,7 @@ export const EXPECTED: Record<string, Expected> = {
   "dead-controller": lesson([5, "controller Y"], "Group 2", 5, /^group 2 .*k = "x", version 1 frozen/, /^group 1 .*no keys/, /assigns k to 1/),
   "delete-after-commit": lesson([7, 7], "None", 9, /^group 100 \(S3 S4 S5\): no keys/, /^group 101 \(S6 S7 S8\): no keys/),
   "late-shard": lesson([8, 7], '`"xz"`', 10, /^group 101 .*k = "xz"/),
-  "losing-controller": lesson([5, "controller Y"], "At group 1, but the configuration says group 2", 5, /^group 1 .*k = "x"/, /assigns k to 2/),
+  "losing-controller": lesson([5, "controller Y"], "At group 1, but the configuration says group 2", 5, /^group 1 .*k = "x"/, /configuration 3 [^;]*assigns k to 2$/),
   "maybe": lesson([2, "clerk A"], '`"x"` with version 1', 2, /k = "x", version 1/),
   "repeated-requests": lesson([5, 1], '`"yxy"`', 5, /k = "yxy"/),
   "same-configuration": lesson([1, 2], "Four, as before", 3, /\(S1\): configuration 1 100: shards 3–6 /),

@@ -9,7 +9,7 @@ import { inflateSync } from "node:zlib";
 import { type Lesson, recorded } from "../src/lesson/contents.ts";
 import type { Run } from "../src/model.ts";
 import { serverAt } from "../src/moment.ts";
-import { valuesOf } from "../src/scene/differences.ts";
+import { areOwnChanges, valuesOf } from "../src/scene/differences.ts";
 import type { Frame } from "../src/scene/frames.ts";
 import { withMark } from "../src/scene/lesson_mark.ts";
 import { basisOf } from "../src/scene/list.ts";
@@ -22,6 +22,9 @@ const LESSONS = [...readFileSync("../../docs/lessons/player.html", "utf8").match
 
 /** The server or group that a caption begins with, and the words of a pattern's groups. */
 type Words = [actor: string, ...groups: string[]];
+
+/** A pattern for this index or a later one. No log of a lesson has 100 entries. */
+const atLeast = (index: string): string => `(${Array.from({ length: 100 }, (_, more) => Number(index) + more).join("|")})`;
 
 /** What a caption may say, and the row that the picture must then have. */
 const CLAIMS: [RegExp, (words: Words) => string][] = [
@@ -45,11 +48,12 @@ const CLAIMS: [RegExp, (words: Words) => string][] = [
   [/gets the command (\w)$/g, ([server, name]) => `^${server} leader .*:${name}$`],
   [/acts as the leader of term (\d+)/g, ([server, term]) => `^${server} of .* leader term ${term} `],
   [/\b(get|put|append)\b.* is committed(?: again)? at index (\d+)/g, ([, operation, index]) => ` ${index}:\\w: ${operation}\\(`],
+  [/is committed(?: again)? at index (\d+)/g, ([, index]) => ` commit ${atLeast(index!)} `],
+  [/^group \d+ commits .* at index (\d+)/g, ([group, index]) => ` of ${group} .* commit ${atLeast(index!)} `],
   [/commits .*?\b(get|put|append)\b.* at index (\d+)/g, ([group, operation, index]) => ` of ${group} .* ${index}:\\w: ${operation}\\(`],
   [/commits the shard with \w at index (\d+)/g, ([group, index]) => ` of ${group} .* ${index}:install shard`],
   [/(put|append) enters the log of server (\d) at index (\d+)/g, ([, operation, server, index]) => `^S${server} .* ${index}:\\w: ${operation}\\(`],
   [/^the get returns ("\w+")/g, ([, value]) => `= ${value}`],
-  [/get\((\w)\) would now return ("\w+")(?: with version \d+)? from (group \d+)/g, ([, key, value, group]) => `^${group} .*${key} = ${value}`],
 ];
 
 function patternsOf(caption: string): RegExp[] {
@@ -75,9 +79,11 @@ function patternsOfServers(run: Run, { step }: Frame): RegExp[] {
 
 function faultsOf(run: Run, frame: Frame, frames: Frame[]): string[] {
   const rows = pictureOf(run, frame, frames), captions = [frame.text, ...frame.effects ?? []];
-  const isInferred = run.servers.some(server => Object.values(serverAt(run, server, frame.step).inferred).includes(true));
+  const isInferred = run.servers.some(server => Object.values(serverAt(run, server, frame.step).inferred).includes(true)
+    || !areOwnChanges(run, server, frame) || !isService(run) && [...valuesOf(run, server, frame.step).values()].some(value => value.isInferred));
   return [
     ...isInferred || basisOf(run, frames).length > 0 ? ["a value is inferred"] : [],
+    ...captions.filter(caption => /\bwould\b/.test(caption)).map(caption => `a caption tells of another run: ${caption}`),
     ...rows.filter(row => row.includes("?")).map(row => `an entry has no name: ${row}`),
     ...unmet([...captions.flatMap(patternsOf), ...isService(run) ? [] : patternsOfServers(run, frame)], rows),
   ];
@@ -89,6 +95,12 @@ test("at every move of every lesson, the picture shows what the caption and the 
     return frames.flatMap(frame => faultsOf(run, frame, frames).map(fault => `${name}, ${tab}, move ${frame.label}: ${fault}`));
   }));
   assert.deepEqual(faults, []);
+});
+
+test("the store of configurations shows the next one until it is published or replaced", () => {
+  const { lesson } = LESSONS.find(({ name }) => name === "losing-controller")!, { run, frames } = recorded(lesson, lesson.flawed);
+  const showsNext = (frame: Frame): boolean => pictureOf(run, frame, frames).some(row => /unpublished configuration 3 .*assigns k to 1/.test(row));
+  assert.deepEqual(frames.filter(showsNext).map(({ label }) => label), ["4"]);
 });
 
 test("each kind of claim occurs in a lesson", () => {
@@ -119,5 +131,7 @@ test("a picture that contradicts its caption is found", () => {
   assert.match(spoilt("repeated-append", '[3,1,"`y`"]', '[3,1,"`z`"]'), /no row is .* 3:y/);
   assert.match(spoilt("repeated-append", '[3,1,"`y`"]', "[3,1,null]"), /an entry has no name/);
   assert.match(spoilt("saved-snapshot", '"snapshot_lost":true', '"snapshot_lost":false'), /no row is .* snapshot lost/);
+  assert.match(spoilt("answer-after-apply", '"the append returns"', '"the append is committed at index 1"'), /no row is \/ commit \(1\|/);
+  assert.match(spoilt("answer-after-apply", '"the append returns"', '"a get would return x"'), /tells of another run/);
   assert.match(spoilt("table-moves", '{"k":"xyx"}', '{"k":"xy"}'), /no row is .*"xyx"/);
 });

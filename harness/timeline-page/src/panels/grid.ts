@@ -88,7 +88,9 @@ class Grid {
 
   private snapshot({ server, before }: RowView): Child {
     const last = server.first - 1, kind = server.first === before.server.first ? "snapshot" : "snapshot fresh";
-    const extent = marked(shown(tr`up to ${last}`, server.inferred.log));
+    // A lesson compares the snapshot's term with those of entries. The column shows its index.
+    const term = this.run.log.head.probed ? server.own?.snapshot[1] : undefined;
+    const extent = term === undefined ? marked(shown(tr`up to ${last}`, server.inferred.log)) : tr`term ${term}`;
     if (server.snapshot_lost) return this.at(0, last, h("div", { class: "snapshot lost" }, h("b", {}, tr`no snapshot`), h("small", {}, tr`it is lost`)));
     return last > 0 && this.at(0, last, h("div", { class: kind }, h("b", {}, tr`snapshot`), h("small", {}, extent)));
   }

@@ -4,7 +4,7 @@ import { inferredLegend } from "../inferred.ts";
 import { tr } from "../language.ts";
 import type { Party } from "../log.ts";
 import type { Message, Run } from "../model.ts";
-import { groupOf } from "../moment.ts";
+import { groupOf, serverAt } from "../moment.ts";
 import type { ServiceControls } from "../service/stage.ts";
 import { withCommas } from "../words.ts";
 import { type Frame, arrowsIn, drawnIn, faultLabel } from "./frames.ts";
@@ -36,6 +36,8 @@ export interface Picture {
   moves?: ServiceControls;
   /** Whether the picture must give nothing away that happens after the frame. */
   hidesLater?: boolean | undefined;
+  /** The party that a lesson is about. The log of its group comes first, because a phone has no room for all. */
+  protagonist?: Party | undefined;
 }
 
 /** Up to this number of waiting messages, a token has room for its name. */
@@ -161,7 +163,7 @@ class Drawing {
     const name = `${title}, ${route(run, message)}`, isChosen = controls?.chosen.message === message;
     const kind = `token${lookOf(message)}${isChosen ? " chosen" : ""}`;
     const near = between(way[0], way[1], 0.42);
-    for (const text of waiting.length <= NAMED_TOKENS_MAX ? [signedTitle(message), sign] : [sign]) {
+    for (const text of waiting.length <= NAMED_TOKENS_MAX ? [...this.outdatedTitle(message), signedTitle(message), sign] : [sign]) {
       const token = h(controls ? "button" : "div", { id: `token-${message.line.id}`, class: kind, title: name }, text);
       if (!this.add(token, near, text === sign ? TOKEN_REACH : TOKEN_REACH / 2)) continue;
       if (text === sign) this.signs.set(sign, new Set(this.signs.get(sign)).add(title));
@@ -170,6 +172,13 @@ class Drawing {
       this.lines.append(line(way[0], between(way[0], way[1], 0.8), `arrow waiting${lookOf(message)}`));
       return;
     }
+  }
+
+  /** In a lesson, a message that its receiver's term has overtaken says so. Otherwise it would pass for a present one. */
+  private outdatedTitle(message: Message): string[] {
+    const { run, frame } = this.picture, { term } = message.line, receiver = run.servers[Number(message.to)];
+    const isOutdated = run.log.head.probed && receiver && Number(term) < Number(serverAt(run, receiver, frame.step).term);
+    return isOutdated ? [withCommas(signedTitle(message), tr`term ${term!}`)] : [];
   }
 
   private addNote(party: Party | undefined, kind: string, text: string): void {

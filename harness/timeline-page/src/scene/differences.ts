@@ -62,9 +62,13 @@ export function changedServers(run: Run, frame: Frame): Server[] {
     .sort((a, b) => Number(b.number === actor) - Number(a.number === actor));
 }
 
+/** Whether a server's changes in a frame are read from the server itself, and not from messages. */
+export const areOwnChanges = (run: Run, server: Server, { since, step }: Frame): boolean =>
+  Boolean(run.log.head.probed) || [since, step].every(at => server.own.at(at));
+
 function changesOn(run: Run, server: Server, frame: Frame): Child[] {
   const name = party(run, server.number), rows = differencesOf(run, server, frame);
-  const isOwn = [frame.since, frame.step].every(step => server.own.at(step));
+  const isOwn = areOwnChanges(run, server, frame);
   const list = rows.flatMap(([variable, before, now]) => [h("dt", {}, variable), h("dd", {}, marked(before), " \u2192 ", h("b", {}, marked(now)))]);
   const nothing = isOwn ? tr`Nothing in its term, vote, log or indexes.` : tr`The messages show no change.`;
   return [
@@ -76,7 +80,7 @@ function changesOn(run: Run, server: Server, frame: Frame): Child[] {
 export function differences(run: Run, frame: Frame): Child[] {
   if (firstFolds(run).has("raft")) return [];
   const changed = changedServers(run, frame), rest = changed.slice(SERVERS_SHOWN);
-  const isInferred = rest.some(server => !server.own.at(frame.step)), numbers = rest.map(server => server.number).join(", ");
+  const isInferred = rest.some(server => !areOwnChanges(run, server, frame)), numbers = rest.map(server => server.number).join(", ");
   return [
     ...changed.slice(0, SERVERS_SHOWN).flatMap(server => changesOn(run, server, frame)),
     rest.length > 0 && h("p", { class: "soft" }, tr`Also changed: server ${spokenText(shown(numbers, isInferred))}.`),

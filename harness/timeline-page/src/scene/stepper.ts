@@ -4,6 +4,7 @@ import { tr } from "../language.ts";
 import type { Message, Run } from "../model.ts";
 import type { View } from "../shell.ts";
 import { Board } from "./board.ts";
+import type { Picture } from "./cluster.ts";
 import { capitalized } from "./explanation.ts";
 import { type Frame, drawnIn } from "./frames.ts";
 import { SentenceList, basisOf } from "./list.ts";
@@ -30,6 +31,7 @@ export interface Guide {
   gate?: () => number | undefined;
   /** Whether the picture and the explanation share the screen, however small it is. */
   isLesson?: boolean;
+  protagonist?: Picture["protagonist"];
   /** Called with each new address of the page. */
   moved?: (address: string) => void;
 }
@@ -92,14 +94,14 @@ export class Stepper implements View {
   }
 
   show(isNew = false): void {
-    const { run, frames, beside, offer, hidesLater } = this.guide, { position } = this, frame = frames[position]!;
+    const { run, frames, beside, offer, hidesLater, protagonist } = this.guide, { position } = this, frame = frames[position]!;
     const back = h("button", { id: `${this.guide.id}-back`, "aria-disabled": String(position === 0), click: () => this.go(position - 1) },
       tr`← Back`);
     refill(this.footer, back, this.next(), h("span", { class: "count" }, this.count(frame)), offer?.(frame));
     refill(this.aside, ...beside(frame, position));
     refill(this.now, ...withCode(capitalized(frame.text)), ...(frame.effects ?? []).map(effect => h("small", {}, ...withCode(capitalized(effect)))));
     this.list.show(hidesLater ? frames.slice(0, this.furthest + 1) : frames, position);
-    this.board.show({ run, frame, frames, waiting: this.waiting(frame), isNew, hidesLater });
+    this.board.show({ run, frame, frames, waiting: this.waiting(frame), isNew, hidesLater, protagonist });
   }
 
   private next(): HTMLElement {

@@ -8,6 +8,7 @@ import type { Frame } from "../scene/frames.ts";
 import { callOf } from "../words.ts";
 import { configurations } from "./configurations.ts";
 import { allowedText, history, resultText } from "./history.ts";
+import type { Team } from "./lab.ts";
 import { logs } from "./logs.ts";
 import { drawStage } from "./stage.ts";
 import { subjectOf } from "./subject.ts";
@@ -18,9 +19,11 @@ export function drawService(stage: HTMLElement, below: HTMLElement, picture: Pic
   // Without keys, the groups of a sharded store have only entries of their own. The log of a lesson leaves all entries out.
   const hasKeys = subject.keys.length > 0;
   const showsLogs = (hasKeys || run.groups.length === 0) && run.servers.some(server => server.cells.size > 0);
+  const isFirst = (team: Team): number => Number(team.servers.some(({ number }) => number === picture.protagonist));
+  const ordered = teams.toSorted((a, b) => isFirst(b) - isFirst(a));
   // A player has the history beside the picture, where the logs of three groups cannot push it off the screen.
   refill(below, ...hasKeys ? [] : configurations(run, frame.step),
-    ...showsLogs ? logs(run, frame, subject, teams, stage.clientWidth) : [], ...picture.moves ? [] : history(picture, subject));
+    ...showsLogs ? logs(run, frame, subject, ordered, stage.clientWidth) : [], ...picture.moves ? [] : history(picture, subject));
 }
 
 /** The facts that show the failure. `frames` are all through which the reader steps. */

@@ -142,9 +142,11 @@ class Stage {
     if (moves && raft) disc.addEventListener("click", () => moves.server(number, disc));
     this.elements.set(number, disc);
     const hasRestarted = server.alive.steps.some((step, position) => position > 0 && server.alive.values[position] && frame.since < step && step <= frame.step);
-    const remarks = !alive ? [tr`down`] : [
+    // A server that is down may be the only one that knew of a commit.
+    const showsCommit = run.log.head.probed && raft && !team.isKeeper;
+    const remarks = !alive ? [tr`down`, ...showsCommit ? [tr`had commit ${now.commit}`] : []] : [
       ...role === "leader" ? [marked(shown(tr`leader`, now.inferred.role)), marked(termOf(now))] : [], ...hasRestarted ? [tr`restart`] : [], ...isApart ? [`{${side.join(",")}}`] : [],
-      ...run.log.head.probed && raft && !team.isKeeper ? [`commit ${now.commit}`] : [],
+      ...showsCommit ? [`commit ${now.commit}`] : [],
     ];
     return h("div", { class: `replica${isCut ? " cut" : ""}` }, disc, ...remarks.map(text => h("small", {}, text)),
       isCut && h("small", { class: "troubled" }, tr`cut off`));

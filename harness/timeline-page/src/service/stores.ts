@@ -28,23 +28,27 @@ function factOfPart({ values, versions, status, clerks }: Part): Fact {
 }
 
 /** The shards of each group, with the keys that are in them. */
-function factOfConfiguration(run: Run, { configuration }: Store, owners: number[], keys: string[]): Fact {
+function factOfConfiguration(run: Run, name: string, owners: number[], keys: string[]): Fact {
   const groups = [...new Set(owners)].filter(group => group !== 0).sort((a, b) => a - b);
   const shardsOf = (group: number): string => ranges(owners.flatMap((owner, shard) => owner === group ? [shard] : []));
   const assigned = keys.flatMap(key => owners[shardOfKey(run, key) ?? -1] ? [key] : []);
   const remarks = [
-    tr`configuration ${configuration!}`, ...groups.map(group => tr`${group}: shards ${shardsOf(group)}`),
+    name, ...groups.map(group => tr`${group}: shards ${shardsOf(group)}`),
     ...assigned.map(key => tr`assigns ${key} to ${owners[shardOfKey(run, key)!]!}`),
   ];
   return { remarks };
 }
 
 function factsOf(run: Run, store: Store, keys: string[]): Fact[] {
-  if (store.owners) return [factOfConfiguration(run, store, store.owners, keys)];
+  const { configuration, owners, next } = store;
+  if (owners) return [
+    factOfConfiguration(run, tr`configuration ${configuration!}`, owners, keys),
+    ...next ? [factOfConfiguration(run, tr`unpublished configuration ${next.configuration}`, next.owners, keys)] : [],
+  ];
   const awaited = keys.filter(key => store.awaited?.includes(shardOfKey(run, key)!));
   const remarks = [
     ...store.parts.length === 0 ? [tr`no keys`] : [], ...awaited.map(key => tr`waits for the shard with ${key}`),
-    ...store.configuration === undefined ? [] : [tr`in configuration ${store.configuration}`],
+    ...configuration === undefined ? [] : [tr`in configuration ${configuration}`],
   ];
   return [...store.parts.map(factOfPart), ...remarks.map(text => ({ remarks: [text] }))];
 }
