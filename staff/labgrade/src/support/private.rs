@@ -44,14 +44,14 @@ pub(crate) fn hide_from_others(path: &Path) -> bool {
 
 /// Creates a directory and those above it, unless they exist.
 pub(crate) fn create_directory(directory: &Path) -> io::Result<()> {
+    create_with_parents(directory).map_err(|error| error_in(directory, error))
+}
+
+fn create_with_parents(directory: &Path) -> io::Result<()> {
     if !directory.is_dir() {
-        create_directory(parent(directory))?;
+        create_with_parents(parent(directory))?;
         // With `recursive`, it is no error that another grader has just created it.
-        DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(directory)
-            .map_err(|error| error_in(directory, error))?;
+        DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
         give_to_owner_of_parent(directory);
     }
     Ok(())
