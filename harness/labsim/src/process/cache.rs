@@ -3,14 +3,15 @@
 //! A cache that cannot be read or written only costs time.
 
 use std::fs::{self, File};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::io::Write as _;
 
 use serde_bytes::ByteBuf;
 
 use super::host::Host;
 
-/// A key, a value, and the key again. A full disk may cut a record short, and the next one must not complete it.
-type Record = (String, ByteBuf, String);
+/// A key, a value, and their checksum. A full disk may cut a record short, and the next one must not complete it.
+type Record = (String, ByteBuf, u64);
 
 /// The values that all processes have added under this key, oldest first.
 pub fn values(key: &str) -> Vec<Vec<u8>> {
@@ -27,13 +28,18 @@ pub fn add(key: &str, value: &[u8]) {
 }
 
 fn record(key: &str, value: &[u8]) -> Vec<u8> {
-    bincode::serialize(&(key, serde_bytes::Bytes::new(value), key)).expect("bytes can be written to memory")
+    let record = (key, serde_bytes::Bytes::new(value), checksum(key, value));
+    bincode::serialize(&record).expect("bytes can be written to memory")
+}
+
+fn checksum(key: &str, value: &[u8]) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((key, value))
 }
 
 fn values_in(mut file: &[u8], wanted: &str) -> Vec<Vec<u8>> {
     let mut values = Vec::new();
-    while let Ok((key, value, again)) = bincode::deserialize::<Record>(file) {
-        if key != again {
+    while let Ok((key, value, sum)) = bincode::deserialize::<Record>(file) {
+        if sum != checksum(&key, &value) {
             break;
         }
         file = &file[record(&key, &value).len()..];
