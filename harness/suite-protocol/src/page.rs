@@ -23,7 +23,7 @@ pub enum FailedTest<'a> {
     File(&'a str),
 }
 
-/// Makes the page for a packed event log (`docs/event-log.md`). `title` is the title of the browser's tab.
+/// Makes the page for a packed event log. `title` is the title of the browser's tab.
 ///
 /// A hostile process may have sent both. So characters that base64 does not have are left out.
 pub fn with_log(title: &str, packed: &str) -> String {
