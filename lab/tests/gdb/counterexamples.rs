@@ -8,7 +8,8 @@ use std::path::Path;
 use std::process::Command;
 
 use suite_protocol::channel::{Message, Request, VARIABLE, VERSION};
-use suite_protocol::{Order, Outcome, Report};
+use suite_protocol::counterexample::Counterexample;
+use suite_protocol::{Order, Outcome, Report, Sealed};
 
 use crate::{TEST, assert_says, assert_says_as_guide, lab, run, tree};
 
@@ -34,7 +35,7 @@ fn graded(tree: &Path) -> Outcome {
     let channel = tempfile::NamedTempFile::new().unwrap();
     fs::write(&channel, &request).unwrap();
     let mut shell = Command::new("sh");
-    let script = format!("LAB_MEMORY=512 LAB_WALKS=150 \"$0\" test -p raft --test suite {TEST} <>\"$1\"");
+    let script = format!("LAB_WALKS=150 \"$0\" test -p raft --test suite {TEST} <>\"$1\"");
     shell.args(["-c", &script, env!("CARGO")]).arg(channel.path()).env(VARIABLE, VERSION.to_string());
     let (said, _) = run(tree, &mut shell, "");
     let answer = fs::read(channel).unwrap();
@@ -82,10 +83,10 @@ fn the_page_keeps_its_counterexample_while_the_code_and_the_failure_are_the_same
         assert!(has_counterexample(), "after {command}");
     }
     let kept = page.replace(".timeline.html", ".search");
-    let text = fs::read_to_string(&kept).unwrap();
-    let (build, rest) = text.split_once(' ').unwrap();
-    for other in [format!("00000000 {rest}"), format!("{build} not {rest}")] {
-        fs::write(&kept, other).unwrap();
+    let (stamp, found): (String, Counterexample) = Sealed(fs::read(&kept).unwrap()).open().unwrap();
+    let (build, headline) = stamp.split_once(' ').unwrap();
+    for other in [format!("00000000 {headline}"), format!("{build} not {headline}")] {
+        fs::write(&kept, Sealed::new(&(other, &found)).0).unwrap();
         run(&tree, &mut lab(&["replay", TEST, "1"]), "");
         assert!(!has_counterexample());
     }
@@ -165,7 +166,7 @@ fn the_last_failure_is_known_without_its_files_or_a_counterexample() {
 fn the_counterexample_that_a_grader_gets_is_saved_and_played_by_one_command() {
     let tree = tree();
     let outcome = graded(&tree);
-    assert_says(&outcome.text, &["cargo lab LAB_MEMORY=512 replay "]);
+    assert_says(&outcome.text, &["the same wrong action in ", "`become_leader` wrote"]);
     let counterexample = outcome.counterexample.expect(&outcome.text);
     assert!(counterexample.log.is_some(), "the grade's page needs the log");
     let moves = Vec::from_iter(counterexample.scenario.lines()).join("; ");
