@@ -38,8 +38,6 @@ pub struct ScenarioFile {
     pub notes: Option<PathBuf>,
     /// Whether the run stops after the last line. Otherwise the faults end there, and the cluster must recover.
     pub pauses: bool,
-    /// Whether the log of a service says what new clerks would read after each move. Each move then takes another run.
-    pub has_readings: bool,
 }
 
 /// How the run of a scenario begins.

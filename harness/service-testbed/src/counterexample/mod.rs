@@ -17,12 +17,10 @@ mod walk;
 use std::sync::OnceLock;
 
 use suite_protocol::Outcome;
-use suite_protocol::narration::Reading;
 use test_runner::process::{Searched, search_with};
-use test_runner::scenario::{FailedRun, Trial, Trials, Walks as _};
+use test_runner::scenario::FailedRun;
 
 use crate::play::Lab;
-use crate::play::moves::Scenario;
 use search::ServiceWalks;
 
 static LABS: OnceLock<&[Lab]> = OnceLock::new();
@@ -37,9 +35,4 @@ fn search(test: &str, outcome: &Outcome) -> Searched {
     let lab = LABS.get().and_then(|labs| Lab::of_test(labs, test));
     let Some((lab, target)) = lab.zip(FailedRun::of(outcome)) else { return Searched::Skipped };
     test_runner::scenario::search(test, &ServiceWalks { lab, target })
-}
-
-/// The answers to new clerks after each move of a scenario.
-pub(crate) fn readings(scenario: &Scenario) -> Vec<Option<Reading>> {
-    walk::read_after_each_move(scenario, &mut Trials::new(&Trial::run, ServiceWalks::EFFORT.switches_per_run))
 }

@@ -77,10 +77,7 @@ pub fn run_own_scenarios(name: TestName, labs: &'static [Lab], start: Start) {
         Progress::begin(order).add(|| Note::Refused(why.clone()));
         panic!("{why}")
     });
-    let mut sealed = test_runner::order().plan.clone();
-    if sealed.is_none() && order.has_readings {
-        sealed = Some(Sealed::new(&Plan::Tell(crate::counterexample::readings(&script.scenario), PATIENCE)));
-    }
+    let sealed = test_runner::order().plan.clone();
     let plan: Option<Plan> = sealed.as_ref().map(|plan| plan.open().expect("a search has sealed it"));
     test_runner::run_planned(name, SEEDS, sealed, move |run| {
         let scenario = &script.scenario;

@@ -3,8 +3,6 @@
 //! A page lists the moves before the question. The lesson's own texts tell the rest of both runs, which the player
 //! shows move by move.
 
-use std::collections::BTreeSet;
-
 use lab::course::steps::Language;
 
 use super::door::Door;
@@ -25,8 +23,6 @@ struct Frame {
     player: &'static str,
     index: &'static str,
     without_rule: &'static str,
-    /// How the recordings begin a *reading*, which says what a new clerk would get for a key.
-    reading: &'static str,
     picture: &'static str,
     predict: &'static str,
     fold: &'static str,
@@ -50,7 +46,6 @@ const ENGLISH: Frame = Frame {
     player: "Step through this run",
     index: "All lessons",
     without_rule: "Without the rule",
-    reading: "a new clerk's get(",
     picture: "The state at the question",
     predict: "**Predict.** ",
     fold: "Answer and rule",
@@ -72,7 +67,6 @@ const CHINESE: Frame = Frame {
     player: "逐步查看这次运行",
     index: "各课一览",
     without_rule: "缺少规则时",
-    reading: "新 clerk 的 get(",
     picture: "提问时的状态",
     predict: "**请预测**：",
     fold: "答案和规则",
@@ -117,7 +111,6 @@ pub(super) fn page(lesson: &Lesson, language: Language) -> Result<String, String
     let Frame { directory, query, after_letter, full_stop, brackets: [open, close], .. } = frame;
     let mut setup = recording.sentences(&recording.flawed, language)?;
     setup.retain(|sentence| sentence.last < recording.decisive);
-    keep_last_readings(&mut setup, frame.reading);
     let location = location_in_paper(&texts.paper).map(|location| format!("{open}{location}{close}"));
     let choices =
         ('A'..).zip(&texts.choices).map(|(letter, choice)| format!("- **{letter}**{after_letter}{choice}"));
@@ -145,17 +138,6 @@ pub(super) fn page(lesson: &Lesson, language: Language) -> Result<String, String
         lesson.where_playable(&format!("## {}\n\n```sh\n{}\n```", frame.own_code, lesson.command())),
     ];
     Ok(paragraphs.join("\n\n"))
-}
-
-/// Removes the readings of a key that a later move reads again, because the question needs only its present value.
-fn keep_last_readings(moves: &mut [Sentence], reading: &str) {
-    let key = |line: &str| Some(line.split_once(reading)?.1.split_once(')')?.0.to_owned());
-    let mut read_later = BTreeSet::new();
-    for Sentence { text, .. } in moves.iter_mut().rev() {
-        let kept = text.lines().filter(|line| key(line).is_none_or(|key| !read_later.contains(&key)));
-        *text = Vec::from_iter(kept).join("\n");
-        read_later.extend(text.lines().filter_map(key));
-    }
 }
 
 /// The figure or section with which a lesson's label begins, if the paper has the rule. The rest of the label sums up
@@ -206,14 +188,6 @@ mod tests {
                 assert!(contents.contains(&line), "{} lacks {line}", path.display());
             }
         }
-    }
-
-    #[test]
-    fn only_the_last_move_that_reads_a_key_keeps_its_readings() {
-        let texts = ["put\nget(j) a\nget(k) a", "move\nget(k) a\nget(k) b", "crash"];
-        let mut moves = texts.map(|text| Sentence { first: 1, last: 1, text: text.to_owned() });
-        keep_last_readings(&mut moves, "get(");
-        assert_eq!(moves.map(|sentence| sentence.text), ["put\nget(j) a", texts[1], texts[2]]);
     }
 
     #[test]

@@ -28,8 +28,7 @@ pub(crate) fn run(file: &str, text: &str) -> Result<String, String> {
     let directory = tempfile::tempdir().unwrap();
     let notes = directory.path().join("notes");
     let (text, notes_file) = (text.to_owned(), Some(notes.clone()));
-    let scenario =
-        ScenarioFile { file: file.into(), text, notes: notes_file, pauses: true, has_readings: false };
+    let scenario = ScenarioFile { file: file.into(), text, notes: notes_file, pauses: true };
     let mut suite = SUITE.command(beginning.test(), |_| false);
     suite.env("LAB_SEED", beginning.seed.as_deref().unwrap_or("1")).env("LAB_TIMELINE", directory.path());
     suite.stdout(Stdio::piped()).stderr(Stdio::piped());

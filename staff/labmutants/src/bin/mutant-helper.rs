@@ -26,9 +26,6 @@ enum Job {
         suite: PathBuf,
         /// The name of the scenario in messages
         name: String,
-        /// Let the log of a service say what new clerks would read after each move
-        #[arg(long)]
-        readings: bool,
     },
 }
 
@@ -50,12 +47,9 @@ fn run(job: Job) -> io::Result<ExitCode> {
             let patch = records::parse_one(&text).and_then(|record| record.diff(&solution));
             patch.map_err(|mistake| format!("the record{mistake}"))
         }
-        Job::Play { suite, name, readings } => {
+        Job::Play { suite, name } => {
             let text = io::read_to_string(io::stdin())?;
-            return play(
-                &suite,
-                ScenarioFile { file: name, text, notes: None, pauses: true, has_readings: readings },
-            );
+            return play(&suite, ScenarioFile { file: name, text, notes: None, pauses: true });
         }
     };
     print!("{}", patch.map_err(io::Error::other)?);
