@@ -57,13 +57,9 @@ pub(super) fn leave_script(task: &super::Task, arguments: &[&str]) -> std::io::R
     }
     // A process that hides its memory cannot be traced.
     let task = super::Task { host: Host { hides_memory: false, ..task.host.clone() }, ..task.clone() };
-    let file = directory.join("task");
-    std::fs::write(&file, task.encode())?;
+    std::fs::write(directory.join("task"), task.encode())?;
     let arguments: Vec<String> = arguments.iter().map(|argument| quoted(argument)).collect();
-    script += &format!(
-        "exec \"$1\" {} <>{} >/dev/null 2>&1\n",
-        arguments.join(" "),
-        quoted(&file.to_string_lossy())
-    );
+    // The script finds the task beside itself, because the directory is moved for an editor.
+    script += &format!("exec \"$1\" {} <>\"${{0%/*}}/task\" >/dev/null 2>&1\n", arguments.join(" "));
     std::fs::write(directory.join("start"), script)
 }
