@@ -154,7 +154,11 @@ fn assert_says_as_guide(text: &str, page: &str, examples: Range<usize>) {
 
 #[test]
 fn without_variables_the_report_guesses_no_location() {
-    let (shown, _) = run(&tree(), lab(&["replay", TEST, "1"]).env("LABREPORT_INSPECT", "never"), "");
+    let tree = tree();
+    // Another test's search would have seen the variables, and `replay` would show its result.
+    let reports = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("lab-reports");
+    let _ = fs::remove_file(reports.join(format!("scenarios.{TEST}-seed-1.search")));
+    let (shown, _) = run(&tree, lab(&["replay", TEST, "1"]).env("LABREPORT_INSPECT", "never"), "");
     assert_says(&shown, &["labnode::Inspect", "The run gives no location in your code."]);
 }
 
