@@ -2,7 +2,7 @@
 //!
 //! It needs no debugger and no special build, only line tables (`debug = "line-tables-only"`). Each wanted line gets a
 //! breakpoint, which costs microseconds whenever it is reached. So use it when a failed run is
-//! [repeated](crate::Finding::repeat_with), and ask for details only where they matter.
+//! repeated, and ask for details only where they matter.
 //!
 //! In optimised code, some lines have no machine code of their own, and the order of lines may differ from the source.
 

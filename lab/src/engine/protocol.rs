@@ -53,7 +53,7 @@ pub struct Answer {
     pub runaways: Runaways,
 }
 
-/// Sends a request through the socket that is a suite's standard input, and reads the answer as [`read_each`] does.
+/// Sends a request through the socket that is a suite's standard input, and reads the answer as `read_each` does.
 #[cfg(unix)]
 pub fn exchange(
     mut socket: std::os::unix::net::UnixStream,

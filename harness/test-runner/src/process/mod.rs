@@ -1,10 +1,10 @@
 //! Runs a test's seeds in the processes of `labsim`, and hands their outcomes to the user or to a program.
 //!
-//! [`test`](mod@test) is the entry point. After a [`preflight`], it makes its [`runs`]. Their outcomes go to the
-//! [`terminal`], or through the [`protocol`] to the program that has ordered them.
+//! `test` is the entry point. After a `preflight`, it makes its `runs`. Their outcomes go to the
+//! `terminal`, or through the `protocol` to the program that has ordered them.
 //!
-//! If several tests run, each [`failed_test`] is only a draft. The failures are grouped into [`kinds`], and the
-//! [`closing`] lines of the process report the clearest. In real time, those lines list the [`unchecked`] parts.
+//! If several tests run, each `failed_test` is only a draft. The failures are grouped into `kinds`, and the
+//! `closing` lines of the process report the clearest. In real time, those lines list the `unchecked` parts.
 
 mod closing;
 mod failed_test;
