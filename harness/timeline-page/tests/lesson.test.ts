@@ -20,6 +20,8 @@ function part<T extends Contents | Lesson>(name: string): T {
 }
 
 const { path, chapters, scenes } = part<Contents>(""), ALL = chapters.flatMap(({ lessons }) => lessons);
+// Playing all lessons at both sizes takes minutes, so only `make check ONLY=site` does that.
+const PLAYED = process.env["SITE"] ? ALL : chapters.map(({ lessons }) => lessons.at(-1)!);
 const plain = (text: string): string => text.replaceAll("`", "");
 
 describe("the player of the lessons", { skip }, () => {
@@ -176,7 +178,7 @@ describe("the player of the lessons", { skip }, () => {
   for (const [name, viewport, language] of [["a phone in English", PHONE, "en"], ["a laptop in Chinese", LAPTOP, "zh"]] as const) {
     test(`each lesson shows its whole cluster with the question, the answer, the harm and the outcome, on ${name}`, async () => {
       const faults: string[] = [];
-      for (const lesson of ALL) {
+      for (const lesson of PLAYED) {
         const check = async (box: string) => {
           const found = [...await illegible(page), ...await hiddenParts(page)];
           if (!await isOnScreen(box)) found.push("it is not on the screen");
