@@ -176,7 +176,7 @@ fn the_signal_to_terminate_reaches_the_engine() {
 
 #[test]
 fn a_tree_keeps_its_compiler_until_its_course_chooses_one() {
-    let laptop = Laptop::with(&["docker"]);
+    let laptop = Laptop::with(&["podman"]);
     let said =
         |volume| laptop.lab(&[("VOLUME", volume), ("HAS_GDB", "1")], "container cargo clean -p raft", 0);
     assert_says(&said(""), &["raft-labs-gdb:1.", "-bookworm cargo clean -p raft\n"]);
@@ -200,6 +200,24 @@ fn the_courses_image_is_used_for_the_courses_compiler() {
     assert_says(&laptop.lab(&[("LAB_IMAGE", "own:7")], "run 2A", 0), &[" own:7 sh "]);
     put(&laptop.tree, ".devcontainer/image.txt", "--privileged");
     assert_says(&laptop.lab(&[], "run 2A", 2), &["image.txt", "not the name of an image"]);
+}
+
+#[test]
+fn each_image_has_its_own_volume_of_crates() {
+    let laptop = Laptop::with(&["docker"]);
+    let volume = |image, has_gdb| {
+        let said = laptop.lab(&[("LAB_IMAGE", image), ("HAS_GDB", has_gdb)], "container true", 0);
+        said.split(',').find(|field| field.starts_with("source=raft-labs-crates")).unwrap().to_owned()
+    };
+    assert_ne!(volume("own:7", ""), volume("", ""));
+    assert_eq!(volume("own:7", ""), volume("own:7", "1"));
+}
+
+#[test]
+fn only_docker_needs_to_change_the_user_and_to_name_the_host() {
+    let said = |engine| Laptop::with(&[engine]).lab(&[], "container true", 0);
+    assert_says(&said("docker"), &["setpriv", "--add-host=host.docker.internal:host-gateway"]);
+    assert!(said("podman").ends_with("-bookworm true\n") && !said("podman").contains("--add-host"));
 }
 
 #[test]

@@ -80,6 +80,14 @@ impl Engine {
         }
     }
 
+    /// The option without which [`host_name`](Engine::host_name) is unknown to Docker Engine on Linux. That engine refuses
+    /// the option if it has no bridge, and then its containers cannot reach the machine by any name.
+    pub(super) fn option_for_host_name(self) -> Option<String> {
+        let has_bridge = || self.ask(&["network", "inspect", "bridge"]).is_ok();
+        (cfg!(target_os = "linux") && self == Engine::Docker && has_bridge())
+            .then(|| format!("--add-host={}:host-gateway", self.host_name()))
+    }
+
     pub(super) fn command(self) -> Command {
         Command::new(self.to_string())
     }

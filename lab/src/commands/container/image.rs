@@ -72,7 +72,7 @@ pub(super) fn prepare(engine: Engine, root: &Path, rust: &str, gdb: Gdb) -> io::
     let (options, with_proxies) = Proxies::of_user(engine).for_build(secrets.path())?;
     fs::write(context.path().join("Dockerfile"), format!("FROM {plain}\nRUN {with_proxies}{INSTALL}\n"))?;
     let mut build = engine.command();
-    build.args(["build", "--tag", &with_gdb]).args(options);
+    build.args(["build", "--tag", &with_gdb]).args(engine.option_for_host_name()).args(options);
     match build.arg(context.path()).stdin(Stdio::null()).stdout(io::stderr()).status()?.success() {
         true => Ok(with_gdb),
         false if gdb == Gdb::Useful => Ok(plain),
@@ -91,7 +91,7 @@ fn has_gdb(engine: Engine, image: &str) -> io::Result<bool> {
 }
 
 /// The value of [`settings::IMAGE`], or else the course's image if that has this version of Rust.
-fn chosen_image(root: &Path, rust: &str) -> io::Result<Option<String>> {
+pub(super) fn chosen_image(root: &Path, rust: &str) -> io::Result<Option<String>> {
     match env::var(settings::IMAGE).ok().filter(|name| !name.is_empty()) {
         Some(name) if !image::is_name(&name) => Err(io::Error::other(format!(
             "{}={name:?}: it takes the name of an image, such as mirror.example.edu/library/rust",

@@ -10,7 +10,7 @@ use super::engine::Engine;
 use super::image::{self, Gdb};
 use super::mounts::{Mounts, SHARED};
 use super::proxies::{Proxies, private_directory};
-use super::{OUTSIDE, REPORTS, browser, settings, volumes};
+use super::{OUTSIDE, REPORTS, browser, owner, settings, volumes};
 use crate::commands::play::server::{PUBLISHED, free_port};
 use crate::course::{compiler, staff_file};
 use crate::system::{git, signals};
@@ -81,7 +81,8 @@ impl Container {
             fs::create_dir_all(root.join(part))?;
             mounts.bind(&root.join(part), &format!("{tree}/{part}"));
         }
-        mounts.volume(volumes::CRATES, &format!("{CARGO_HOME}/registry"));
+        let crates = volumes::of_crates(image::chosen_image(root, &rust)?.as_deref());
+        mounts.volume(&crates, &format!("{CARGO_HOME}/registry"));
         let mut variables = settings::variables(&mut mounts)?;
         variables.extend(TRUSTED_BY_GIT.map(String::from));
         variables.extend([format!("GIT_CONFIG_VALUE_0={tree}"), format!("{OUTSIDE}={REQUESTS}")]);
@@ -187,8 +188,10 @@ impl Container {
         command.args(["--workdir", &self.mounts.share(&env::current_dir()?)?]);
         command.args(&self.options).args(self.mounts.options());
         command.args(self.variables.iter().flat_map(|variable| ["--env", variable]));
+        command.args(self.engine.option_for_host_name());
         command.args(Proxies::of_user(self.engine).for_run(requests.path())?);
-        command.arg(&self.image).args(program).args(arguments);
+        let as_user = owner::prefix(self.engine, REQUESTS, CARGO_HOME, &format!("{}/target", self.tree()));
+        command.arg(&self.image).args(as_user).args(program).args(arguments);
         signals::supervise(&mut command, || {
             if let Some(port) = self.port {
                 browser::serve(requests.path(), &self.root.join(REPORTS), port);

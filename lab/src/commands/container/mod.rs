@@ -11,6 +11,7 @@
 //! | `volumes` | the volumes that hold the builds |
 //! | `mounts` | the directories that the container shares, and their paths inside |
 //! | `settings`, `proxies` | the user's variables, mirrors and proxies |
+//! | `owner` | makes the container's files belong to the user |
 //! | `browser` | opens the browser outside for the program inside |
 //! | `launch` | starts a container with all these, and waits for it |
 //! | `command` | `cargo lab container` |
@@ -21,6 +22,7 @@ pub(crate) mod engine;
 mod image;
 pub(crate) mod launch;
 mod mounts;
+mod owner;
 mod proxies;
 mod settings;
 mod volumes;

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use super::engine::Engine;
 use crate::course::compiler;
+use crate::system::cargo_settings;
 use crate::system::files::fingerprint;
 
-/// The volume for downloaded crates, which all trees share.
-pub(super) const CRATES: &str = "raft-labs-crates";
+const CRATES: &str = "raft-labs-crates";
 const PREFIX: &str = "raft-labs-";
 /// The version of Rust in the image of a tree whose volume has no label, because an earlier release made it.
 const UNLABELLED: &str = "1";
@@ -17,6 +17,14 @@ const UNLABELLED: &str = "1";
 /// The volume for the builds of the tree at `root`.
 pub(super) fn of_tree(root: &Path) -> String {
     format!("{PREFIX}{:016x}", fingerprint([root.as_os_str().as_encoded_bytes()]))
+}
+
+/// The volume for downloaded crates, which all trees of a user share if they have the same image. `image` is `None` for
+/// the official one. The engine fills a new volume with the image's own crates, and a used volume would hide them.
+pub(super) fn of_crates(image: Option<&str>) -> String {
+    let user = cargo_settings::home().unwrap_or_default();
+    let parts = [user.as_os_str().as_encoded_bytes(), image.unwrap_or_default().as_bytes()];
+    format!("{CRATES}-{:016x}", fingerprint(parts))
 }
 
 /// Makes the tree's volume if necessary. Returns the version of Rust that was the default when it was made: a tree
@@ -34,6 +42,7 @@ pub(super) fn prepare(engine: Engine, root: &Path) -> io::Result<String> {
 /// All volumes that `cargo lab` has made.
 pub(super) fn all(engine: Engine) -> io::Result<Vec<String>> {
     let is_fingerprint = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let is_ours = |name: &&str| *name == CRATES || name.strip_prefix(PREFIX).is_some_and(is_fingerprint);
+    let is_ours =
+        |name: &&str| name.starts_with(CRATES) || name.strip_prefix(PREFIX).is_some_and(is_fingerprint);
     Ok(engine.ask(&["volume", "ls", "--quiet"])?.lines().filter(is_ours).map(str::to_owned).collect())
 }
