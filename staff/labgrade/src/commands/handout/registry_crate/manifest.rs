@@ -117,13 +117,22 @@ impl Crates {
         if let Some(repository) = repository {
             // `staff/publish/prebuild` makes this archive, and the workflow `release` puts it there.
             let archive = format!("{{ repo }}/releases/download/{release}/{{ name }}-{{ target }}.tgz");
+            // The archive for Linux is built with the C library of Debian 12. With an older one, `cargo binstall` gets an
+            // address without a file, and compiles instead. It takes the first condition that holds.
+            let no_archive = format!("{archive}-needs-a-newer-glibc");
             table.extend(toml! {
                 repository = (repository)
 
                 [metadata.binstall]
-                pkg-url = (archive)
+                pkg-url = (archive.clone())
                 bin-dir = "{ bin }{ binary-ext }"
                 pkg-fmt = "tgz"
+
+                [metadata.binstall.overrides."cfg(all(binstall_host_glibc_has = \"2.36\"))"]
+                pkg-url = (archive)
+
+                [metadata.binstall.overrides."cfg(all(binstall_version_at_least = \"1.32\", target_os = \"linux\"))"]
+                pkg-url = (no_archive)
             });
         }
         Ok(table)
