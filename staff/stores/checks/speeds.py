@@ -9,14 +9,15 @@ import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 from threading import Event
 
 from servers import ROOT, Connection
 from stores import CHANGES, KEYS, SHARDED, STORES, begin_change, settle, store
 
-WRITES = int(sys.argv[1]) if len(sys.argv) > 1 else 20_000
-ROUNDS = 3
+WRITES = int(sys.argv[1]) if len(sys.argv) > 1 else 8_000
+ROUNDS = 5
 CLIENTS = 16
 
 
@@ -51,13 +52,29 @@ def longest_wait_during_moves(ports: range) -> float:
         return longest.result()
 
 
-print("lab   writes a second   beside lab 3   longest wait during a move")
-speeds: dict[str, float] = {}
-for lab in STORES:
-    with tempfile.TemporaryDirectory(dir=ROOT / "target") as temporary, store(lab, Path(temporary)) as all_ports:
-        assert Connection(all_ports[0]).ask("SET elected yes") == b"+OK\r\n"
-        # A client of a sharded store cannot choose the leader, so no store is asked there.
-        port_of_client = next(port for port in all_ports if b"leads:1" not in Connection(port).ask("INFO raft"))
-        speeds[lab] = statistics.median(writes_per_second(port_of_client) for _ in range(ROUNDS))
-        wait = f"{1000 * longest_wait_during_moves(all_ports):.0f} ms" if lab in SHARDED else ""
-        print(f"{lab:<5} {speeds[lab]:>15.0f} {speeds[lab] / speeds['3']:>14.2f} {wait:>28}", flush=True)
+def follower(ports: range) -> int:
+    """A client of a sharded store cannot choose the leader, so no store is asked there."""
+    assert Connection(ports[0]).ask("SET elected yes") == b"+OK\r\n"
+    return next(port for port in ports if b"leads:1" not in Connection(port).ask("INFO raft"))
+
+
+with ExitStack() as running:
+
+    def start(lab: str) -> range:
+        directory = running.enter_context(tempfile.TemporaryDirectory(dir=ROOT / "target"))
+        return running.enter_context(store(lab, Path(directory)))
+
+    stores = {lab: start(lab) for lab in STORES}
+    # This row shows what it costs to divide the clients' writes between two groups on one machine.
+    stores["5, one group"] = one_group = start("5")
+    assert Connection(one_group[0]).ask("GROUP LEAVE 2") == b"+Change started\r\n"
+    settle(one_group)
+
+    # The stores take turns, because the speed of a disk drifts.
+    rounds = [{name: writes_per_second(follower(ports)) for name, ports in stores.items()} for _ in range(ROUNDS)]
+    print("lab            writes a second   beside lab 3   longest wait during a move")
+    for name, all_ports in stores.items():
+        speed = statistics.median(speeds[name] for speeds in rounds)
+        ratio = statistics.median(speeds[name] / speeds["3"] for speeds in rounds)
+        wait = f"{1000 * longest_wait_during_moves(all_ports):.0f} ms" if name in SHARDED else ""
+        print(f"{name:<14} {speed:>15.0f} {ratio:>14.2f} {wait:>28}", flush=True)
