@@ -163,13 +163,13 @@ fn watch_gets_a_port_a_pager_and_the_browser_outside() {
 
 #[test]
 fn the_signal_to_terminate_reaches_the_engine() {
-    let laptop = Laptop::with(&["docker"]);
+    let laptop = Laptop::with(&["podman"]);
     let mut command = laptop.command("container bash");
     let mut child =
         command.env("INSIDE", "exec cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let _stays_open = child.stdin.take();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    assert_says(&lines.next().unwrap().unwrap(), &["docker run"]);
+    assert_says(&lines.next().unwrap().unwrap(), &["podman run"]);
     kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
     assert_eq!((child.wait().unwrap().code(), lines.count()), (Some(130), 0));
 }
