@@ -33,8 +33,8 @@ pub(crate) const CATCH_UP: Limit = Limit::time(
     "catch up",
     Duration::from_secs(25),
     [
-        "catching up with 13 moves, or with 40 between other groups",
-        "赶上 13 次移动，或其他组之间的 40 次移动",
+        "catching up with 13 moves of shards, or with 40 moves between other groups",
+        "一个组赶上 13 次分片移动，或其他组之间的 40 次移动",
     ],
 );
 
@@ -72,7 +72,7 @@ pub(crate) const COPIES: Limit = Limit::count(
     "copies",
     3,
     [
-        "a disk after twenty moves, as a multiple of the shard's size",
+        "the data on a disk after a shard has moved twenty times, as a multiple of the shard's size",
         "移动二十次后，一块磁盘上的数据是分片大小的多少倍",
     ],
 );

@@ -9,14 +9,17 @@ use service_testbed::limits::{LEADER, OPERATION, RAFT_STATE};
 pub(crate) const CONTROLLER_RETURN: Limit = Limit::time(
     "controller return",
     Duration::from_secs(15),
-    ["the return of a controller that was held up or has a rival", "受过阻碍或有竞争者的控制器返回"],
+    ["the return of a controller that was held up or has a rival", "曾被耽搁或有竞争者的控制器从调用中返回"],
 );
 
 /// MIT's test waits for this until its own 120 s are over.
 pub(crate) const REPLACED_CONTROLLER: Limit = Limit::time(
     "replaced controller",
     Duration::from_secs(100),
-    ["that return in `partition_controller_join_5C`", "`partition_controller_join_5C` 中的这种返回"],
+    [
+        "the return of the old controller in `partition_controller_join_5C`",
+        "`partition_controller_join_5C` 中旧控制器返回",
+    ],
 );
 
 /// MIT's limit in `progress_shutdown_5A`.
