@@ -15,6 +15,7 @@ mod manifests;
 mod pages;
 mod release;
 pub mod student_files;
+pub mod test_tables;
 pub mod tokio;
 mod unit_tests;
 
@@ -176,5 +177,6 @@ fn with_sources(course: &Files, sources: &[&str], left_out: &[(&str, &str)]) -> 
         withhold(&mut tree, &release)?;
         release.address.iter().for_each(|address| fill_in(&mut tree, address));
     }
+    test_tables::fill(&mut tree)?;
     Ok(tree)
 }

@@ -19,7 +19,7 @@
 //! | [`site_map`] | decides where the website shows each page |
 //! | [`site`] | adds links for the website, and checks all links in it |
 //! | [`steps`] | generates parts of the guides from the labs' `steps` |
-//! | [`test_tables`] | generates the tables of all tests from the same files |
+//! | [`test_tables`] | generates the sections of the page of all tests |
 //! | [`workspace`] | lists the files, tests and packages that a page may name |
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

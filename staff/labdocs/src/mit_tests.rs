@@ -5,13 +5,6 @@ use lab::course::steps::Language;
 use lab::course::syllabus::Syllabus;
 use test_index::MitTest;
 
-/// The names of our tests that port one of MIT's, in any course.
-pub fn ported() -> impl Iterator<Item = &'static str> {
-    let of_2023 =
-        include_str!("mit-2023.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-    of_2023.chain(Syllabus::all().flat_map(|syllabus| Twins::of(syllabus).0).map(|test| test.twin))
-}
-
 /// MIT's tests, in the order of its labs.
 #[derive(Debug)]
 pub struct Twins(Vec<MitTest>);

@@ -40,6 +40,7 @@ fn following(root: &Path, mut all: Files) -> Result<Files, Box<dyn Error>> {
         staff_file::load(root, &mut all)?;
         all = starter::tree(&all, release.course, None)?;
     }
+    starter::test_tables::fill(&mut all)?;
     all.retain(|name, _| site_path(name).is_some());
     Ok(all)
 }

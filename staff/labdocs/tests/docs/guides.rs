@@ -2,6 +2,7 @@
 
 use lab::course::labs::Lab;
 use lab::course::steps::Language;
+use lab::starter::{Files, test_tables};
 use labdocs::markdown::Page;
 use labdocs::mit_tests::Twins;
 use labdocs::workspace::{guide, lab_tests, root};
@@ -12,10 +13,20 @@ fn guide_of(lab: Lab) -> Page {
     Page::read(&root().join("docs").join(guide(lab)))
 }
 
+/// The rows of the tables of tests, as the website shows them.
+fn rows_of_tests() -> Vec<Vec<String>> {
+    let page = test_tables::page(Language::English);
+    let names = Lab::all().map(test_tables::source).chain([page.to_owned()]);
+    let read = |name: String| (name.clone(), std::fs::read(root().join(name)).unwrap().into());
+    let mut files: Files = names.map(read).collect();
+    test_tables::fill(&mut files).unwrap();
+    Page::parse(&root().join(page), &String::from_utf8_lossy(&files[page])).rows
+}
+
 #[test]
 fn the_tables_of_tests_list_exactly_the_tests_of_the_suites() {
     let tests = lab_tests();
-    let rows = Page::read(&labdocs::test_tables::path(Language::English)).rows;
+    let rows = rows_of_tests();
     let listed = Vec::from_iter(
         rows.iter().map(|row| row[0].trim_end_matches(" (MIT)").trim_matches('`').to_string()),
     );
@@ -84,10 +95,10 @@ fn each_of_mits_present_tests_has_a_twin() {
 
 #[test]
 fn the_tables_mark_as_many_of_mits_tests_as_the_list_of_labs_counts() {
-    let rows = Page::read(&labdocs::test_tables::path(Language::English)).rows;
+    let rows = rows_of_tests();
     let marked =
         Vec::from_iter(rows.iter().filter_map(|row| row[0].strip_prefix('`')?.strip_suffix("` (MIT)")));
-    let unmarked = labdocs::mit_tests::ported().filter(|test| !marked.contains(test));
+    let unmarked = test_tables::ported().filter(|test| !marked.contains(test));
     check(unmarked.map(|test| format!("{test} is listed as MIT's, but no table marks it")).collect());
     for row in Page::read(&root().join("docs/README.md")).rows {
         if let Some(lab) = Lab::all().find(|lab| row[0] == lab.name()) {
