@@ -33,9 +33,7 @@ pub(super) fn call(lab: &Lab, operation: &Operation) -> String {
         (Operation::Submit(submission), _) => format!("submit({})", submission.number),
         (_, Some(Change::Join(ids))) => format!("join({})", listed(&ids, ", ")),
         (_, Some(Change::Leave(ids))) => format!("leave({})", listed(&ids, ", ")),
-        (_, Some(Change::Move(shard, id))) if lab.has_controllers() => {
-            format!("change_config_to(shard {shard} to group {id})")
-        }
+        (_, Some(Change::Move(shard, id))) if lab.has_controllers() => format!("move({shard}, {id})"),
         (_, Some(Change::Move(shard, id))) => format!("move_shard({shard}, {id})"),
         (_, None) => "query".to_owned(),
     }
