@@ -52,6 +52,7 @@ impl Scene<'_> {
             let Some(message) = self.next_of(pause, &conversation) else { break };
             // Any of these messages may end the run with a failure.
             self.chronicler.iter().for_each(|chronicler| chronicler.move_acts_on(Some(message.id)));
+            pause.run_clocks_of_preempted();
             self.cfg.network().release(message.id);
             has_delivered = true;
             if last.matches(&message, &self.names) {

@@ -235,7 +235,8 @@ impl<'a> Scene<'a> {
                 Some(pause),
                 Start { .. } | Offer { .. } | Snapshot(_) | LateSnapshot { .. } | Restart(_) | Expect(_),
             ) => pause.run_clocks(|_| true),
-            _ => {}
+            (Some(pause), _) => pause.run_clocks_of_preempted(),
+            (None, _) => {}
         }
         self.step(line)?;
         if let Some(pause) = &self.pause {
@@ -287,8 +288,16 @@ impl<'a> Scene<'a> {
                 // The oracles judge the answer.
                 let _ = self.give(self.server(server)?, command);
             }
-            Statement::Preempt { server, nth } => cfg.stall_at_release(self.server(server)?, *nth),
-            Statement::Resume(server) => cfg.end_stall(self.server(server)?),
+            Statement::Preempt { server, nth } => {
+                let server = self.server(server)?;
+                cfg.stall_at_release(server, *nth);
+                self.pause.iter_mut().for_each(|pause| _ = pause.preempted.insert(server));
+            }
+            Statement::Resume(server) => {
+                let server = self.server(server)?;
+                cfg.end_stall(server);
+                self.pause.iter_mut().for_each(|pause| _ = pause.preempted.remove(&server));
+            }
             Statement::CheckPromises => cfg.check_every_promise(),
             Statement::Recover => {
                 self.stage.permit();

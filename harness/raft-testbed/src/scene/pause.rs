@@ -30,12 +30,15 @@ pub(super) struct Pause {
     rules: MessageRules,
     /// The messages that stay held while time passes.
     aside: BTreeSet<MessageId>,
+    /// The servers on which a move has preempted a thread, and no move has resumed it.
+    pub(super) preempted: BTreeSet<usize>,
 }
 
 impl Pause {
     /// Holds all messages, including those on their way, and stops the clocks.
     pub(super) fn begin(cfg: &Testbed) -> Pause {
-        let pause = Pause { cfg: cfg.clone(), rules: cfg.network().rules(), aside: BTreeSet::new() };
+        let (aside, preempted) = Default::default();
+        let pause = Pause { cfg: cfg.clone(), rules: cfg.network().rules(), aside, preempted };
         // An RPC to a server that is cut off must not take seconds to fail.
         cfg.set_faults(Faults::reliable());
         pause.hold(Priority::Low);
@@ -88,6 +91,12 @@ impl Pause {
         self.cfg.all().for_each(|server| self.cfg.set_clock_stopped(server, !runs(server)));
     }
 
+    /// Call this before anything that can end an RPC. That wakes the caller's executor on our own thread, which may have
+    /// to wait for a lock that a preempted thread holds. Its stall ends only if its clock runs.
+    pub(super) fn run_clocks_of_preempted(&self) {
+        self.preempted.iter().for_each(|&server| self.cfg.set_clock_stopped(server, false));
+    }
+
     /// Lets the servers finish what a statement has caused, and records their terms and roles.
     pub(super) fn settle(&self) {
         self.run_clocks(|_| false);
@@ -121,6 +130,7 @@ impl Pause {
                 let id = find()
                     .or_else(wait)
                     .ok_or("no such message waits, and none comes if its sender's timers fire")?;
+                self.run_clocks_of_preempted();
                 match action {
                     Action::Deliver => _ = network.release(id),
                     Action::Discard => _ = network.discard(id),
