@@ -52,7 +52,7 @@ pub(super) struct Controllers {
 struct Machine {
     name: String,
     clients: Vec<Client>,
-    controller: Controller,
+    controller: Option<Controller>,
 }
 
 /// Whether this test belongs to a lab in which controllers die.
@@ -94,8 +94,7 @@ impl Config {
     pub(super) fn controller_named(&self, name: impl Display) -> TestController {
         let name = format!("{CONTROLLER}{name}");
         let clients = self.other_host(&name);
-        let (store, make_end) = connections(&clients, |server| server);
-        self.supervised(Machine { name, clients, controller: Controller::new(store, make_end) }, false)
+        self.supervised(Machine { name, clients, controller: None }, false)
     }
 
     /// Makes a controller that has called `init_controller`, if the lab has that.
@@ -163,7 +162,8 @@ pub(crate) struct TestController {
     cfg: Config,
     pub(super) name: String,
     clients: Vec<Client>,
-    controller: Controller,
+    /// Its first call makes it, because it contains a clerk of lab KV2, whose `new` may wait for the store.
+    controller: Option<Controller>,
     /// Whether this controller has published the first configuration.
     is_first: bool,
     has_time_limit: bool,
@@ -264,8 +264,13 @@ impl TestController {
 
     #[track_caller]
     fn supervise<T>(&mut self, function: &'static str, call: impl FnOnce(&mut Controller) -> T) -> T {
+        let make = || {
+            let (store, make_end) = connections(&self.clients, |server| server);
+            Controller::new(store, make_end)
+        };
+        let work = || call(self.controller.get_or_insert_with(make));
         if !self.has_time_limit {
-            return call(&mut self.controller);
+            return work();
         }
         let (all, operation) = (self.cfg.controllers.clone(), format!("{}'s {function}", self.name));
         let message = move |pending: PendingOperation| {
@@ -274,7 +279,7 @@ impl TestController {
                 &format!("every group that it needs is running.{}", all.why_unanswered()),
             )
         };
-        self.cfg.controllers.watchdog.call(&rules::CHANGES_FINISH, message, || call(&mut self.controller))
+        self.cfg.controllers.watchdog.call(&rules::CHANGES_FINISH, message, work)
     }
 
     #[track_caller]
