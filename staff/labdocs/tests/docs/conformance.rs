@@ -1,10 +1,10 @@
-//! Checks the conformance table: everything that it names must exist, and it must contain every rule.
+//! Checks `staff/mutants/conformance.tsv`: everything that it names must exist, and it must contain every rule.
 
 use std::fs;
 use std::path::PathBuf;
 
-use labdocs::markdown::Page;
 use labdocs::workspace::{files, lab_tests, root};
+use serde::Deserialize;
 
 use crate::check;
 
@@ -19,6 +19,20 @@ const RULES: &str = "currentTerm; votedFor; log; first index; commitIndex; lastA
      Election Safety; Leader Append-Only; Log Matching; Leader Completeness; State Machine Safety; \
      Sender; lastIncludedTerm; InstallSnapshot 1; InstallSnapshot 2 to 4; InstallSnapshot 5; \
      InstallSnapshot 6; InstallSnapshot 7; InstallSnapshot 8; InstallSnapshot, answer";
+
+/// A rule of the paper. The names in a cell are separated by spaces.
+#[derive(Deserialize)]
+struct Row {
+    rule: String,
+    functions: String,
+    unit_tests: String,
+    /// The labs' tests, and the rules in `docs/rules`.
+    checks: String,
+    /// The numbers of mutants.
+    bugs: String,
+    /// If there are no mutants, the reason.
+    remark: String,
+}
 
 /// The names that the table may use.
 struct Known {
@@ -57,11 +71,6 @@ fn known() -> Known {
     Known { tests: lab_tests(), mutants }
 }
 
-/// The names in a cell.
-fn names(cell: &str) -> Vec<&str> {
-    cell.split('`').skip(1).step_by(2).collect()
-}
-
 /// Whether `file::function` exists, among the tests of the file or in the code before them.
 fn has_function(name: &str, test: bool) -> bool {
     let Some((module, function)) = name.rsplit_once("::") else { return false };
@@ -78,35 +87,35 @@ fn has_function(name: &str, test: bool) -> bool {
     part.contains(&format!("fn {function}(")) || part.contains(&format!("fn {function}<"))
 }
 
-fn problems(page: &Page, known: &Known) -> Vec<String> {
-    let rows = &page.rows;
+fn problems(table: &str, known: &Known) -> Vec<String> {
+    let mut reader = csv::ReaderBuilder::new();
+    reader.delimiter(b'\t').quoting(false).comment(Some(b'#'));
+    let rows: Vec<Row> = reader.from_reader(table.as_bytes()).deserialize().map(Result::unwrap).collect();
+    let is_check = |name: &str| {
+        known.tests.iter().any(|test| test == name) || root().join(format!("docs/rules/{name}.md")).is_file()
+    };
     let mut problems = Vec::new();
-    for row in rows {
-        let [rule, functions, units, watched, mutants] = &row[..] else {
-            problems.push(format!("a row has {} cells: {row:?}", row.len()));
-            continue;
-        };
+    for Row { rule, functions, unit_tests, checks, bugs, remark } in &rows {
         let mut none = |what: &str| problems.push(format!("{rule}: there is no {what}"));
         let mut need = |what: &str, cell: &str, exists: &dyn Fn(&str) -> bool| {
-            let unknown = names(cell).into_iter().filter(|name| !exists(name));
+            let unknown = cell.split_whitespace().filter(|name| !exists(name));
             unknown.for_each(|name| none(&format!("{what} {name}")));
         };
         need("function", functions, &|name| has_function(name, false));
-        need("unit test", units, &|name| has_function(name, true));
-        need("test", watched, &|name| known.tests.iter().any(|test| test == name));
-        need("mutant", mutants, &|name| known.mutants.iter().any(|(number, ..)| number == name));
-        // The check of links already finds missing pages of rules.
+        need("unit test", unit_tests, &|name| has_function(name, true));
+        need("test or rule", checks, &is_check);
+        need("mutant", bugs, &|name| known.mutants.iter().any(|(number, ..)| number == name));
         let gaps = [
-            ("function at all", names(functions).is_empty()),
-            ("unit test at all", names(units).is_empty()),
-            ("oracle or test at all", watched.is_empty()),
-            ("mutant at all, and no reason", names(mutants).is_empty() && !mutants.starts_with("none: ")),
+            ("function at all", functions.is_empty()),
+            ("unit test at all", unit_tests.is_empty()),
+            ("oracle or test at all", checks.is_empty()),
+            ("mutant at all, and no reason", bugs.is_empty() && remark.is_empty()),
         ];
         gaps.iter().filter(|(_, missing)| *missing).for_each(|(what, _)| none(what));
     }
     let rules: Vec<&str> = RULES.split("; ").collect();
     for rule in &rules {
-        let times = rows.iter().filter(|row| row[0] == *rule).count();
+        let times = rows.iter().filter(|row| row.rule == *rule).count();
         if times != 1 {
             problems.push(format!("the table has {times} rows for {rule}, expected 1"));
         }
@@ -114,43 +123,38 @@ fn problems(page: &Page, known: &Known) -> Vec<String> {
     if rows.len() != rules.len() {
         problems.push(format!("the table has {} rows for {} rules", rows.len(), rules.len()));
     }
-    let mut mentioned: Vec<&str> = rows.iter().flat_map(|row| names(row.last().unwrap())).collect();
+    let mut mentioned: Vec<&str> = rows.iter().flat_map(|row| row.bugs.split_whitespace()).collect();
     let demands = crate::demands::demands();
     mentioned.extend(demands.iter().flat_map(|demand| demand.bugs.split_whitespace()));
     let safety = known.mutants.iter().filter(|(_, kind, raft)| kind == "safety" && *raft);
     for (number, ..) in safety.filter(|(number, ..)| !mentioned.contains(&number.as_str())) {
-        problems.push(format!("mutant {number} breaks no rule of the table, and no demand of a guide"));
+        problems.push(format!("mutant {number} is in neither conformance.tsv nor demands.tsv"));
     }
     problems
 }
 
-/// The page's path, and its part on the figures of the paper. The table of the sharded store has other columns.
-fn figures() -> (PathBuf, String) {
-    let path = root().join("docs/staff/conformance.md");
-    let text = fs::read_to_string(&path).unwrap();
-    let (figures, _) = text.split_once("\n## Labs 4A and 4B\n").expect("the heading after the figures");
-    (path, figures.to_owned())
+fn table() -> String {
+    fs::read_to_string(root().join("staff/mutants/conformance.tsv")).unwrap()
 }
 
 #[test]
 fn every_rule_has_a_row_and_every_name_exists() {
-    let (path, text) = figures();
-    check(problems(&Page::parse(&path, &text), &known()));
+    check(problems(&table(), &known()));
 }
 
 #[test]
 fn wrong_names_and_gaps_are_found() {
-    let (path, text) = figures();
+    let (table, known) = (table(), known());
     for (right, wrong) in [
-        ("`election::is_up_to_date`", "`election::is_out_of_date`"),
-        ("`replication::a_majority_commits`", "`replication::advance_commit_index`"),
-        ("`commit_bound_2B`", "`commit_unbound_2B`"),
-        ("`24`, `114`", "`999`, `114`"),
-        ("| Leaders 4 |", "| Leaders 5 |"),
-        ("| none: a snapshot is sent whole |", "| none |"),
+        ("election::is_up_to_date", "election::is_out_of_date"),
+        ("replication::a_majority_commits", "replication::advance_commit_index"),
+        ("commit_bound_2B", "commit_unbound_2B"),
+        ("one-vote-per-term", "two-votes-per-term"),
+        ("\t24 114", "\t999 24 114"),
+        ("\tLeaders 4\t", "\tLeaders 5\t"),
+        ("a snapshot is sent whole", ""),
     ] {
-        assert!(text.contains(right), "{right}");
-        let wrong = Page::parse(&path, &text.replacen(right, wrong, 1));
-        assert!(!problems(&wrong, &known()).is_empty(), "{right}");
+        assert!(table.contains(right), "{right}");
+        assert!(!problems(&table.replacen(right, wrong, 1), &known).is_empty(), "{right}");
     }
 }
