@@ -5,10 +5,9 @@ use std::path::Path;
 use labdocs::markdown::{is_assignment, is_command};
 
 /// Pages whose commands are not run, because they change the repository or are checks of their own.
-pub(crate) const CONTRIBUTORS_PAGES: [&str; 5] = [
+pub(crate) const CONTRIBUTORS_PAGES: [&str; 4] = [
     "docs/staff/checks.md",
     "docs/staff/conventions.md",
-    "docs/staff/making-a-release.md",
     "docs/staff/publishing.md",
     "docs/staff/recipes.md",
 ];
