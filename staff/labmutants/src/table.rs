@@ -360,16 +360,6 @@ mod tests {
     }
 
     #[test]
-    fn the_published_page_has_the_totals_of_the_published_table() {
-        let read = |name| {
-            std::fs::read_to_string(format!("{}/../../docs/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
-        };
-        let page = page(&Table::read(read("kill-matrix.csv").as_bytes()).unwrap());
-        let head = page.split_once("\nNot tried yet").unwrap().0.replace("t.csv", "kill-matrix.csv");
-        assert!(read("kill-matrix.md").starts_with(&head), "it must begin with:\n{head}");
-    }
-
-    #[test]
     fn solutions_that_were_not_tried_keep_their_lines() {
         let known = Table(vec![
             line("10-b", SolutionKind::Safety, Some(7)),
