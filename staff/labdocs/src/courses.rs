@@ -1,4 +1,4 @@
-//! Generates the parts of pages that list a course's labs or MIT's tests, and the course's guides in the contents.
+//! Generates the parts of pages that list a course's labs, and the course's guides in the contents.
 
 use std::path::Path;
 
@@ -18,10 +18,9 @@ pub(crate) fn renewed(path: &Path, text: &str, syllabus: Syllabus) -> Result<Str
     if path.ends_with("SUMMARY.md") {
         return with_guides(text, syllabus, language);
     }
-    let mark = |what: &str| format!("<!-- Made by `make generate`: the {what} of course {syllabus}. -->");
+    let mark = format!("<!-- Made by `make generate`: the labs of course {syllabus}. -->");
     let guides = if path.starts_with(docs) { "" } else { "docs/" };
-    let text = with_part(text, &mark("labs"), || table_of_labs(syllabus, language, guides))?;
-    with_part(&text, &mark("tests"), || Ok(Twins::of(syllabus).table(language)))
+    with_part(text, &mark, || table_of_labs(syllabus, language, guides))
 }
 
 /// Replaces the part that begins with `mark`, if the page has one.

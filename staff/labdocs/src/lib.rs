@@ -8,7 +8,7 @@
 //! |---|---|
 //! | [`generated`] | the pages with generated parts: steps, counts, the index of the rules |
 //! | `counts` | counts tests and mutants, for the pages that give their numbers |
-//! | `courses` | generates the tables of a course's labs and tests, and its part of the contents |
+//! | `courses` | generates the table of a course's labs, and its part of the contents |
 //! | [`mit_tests`] | finds our twin of each of MIT's tests |
 //! | `lessons` | generates the pages and the player of the lessons from their recordings |
 //! | `limits` | generates each guide's table of limits |
