@@ -23,31 +23,12 @@
 //! code does not compile or a tool is missing; 3 some runs were inconclusive; 130 interrupted; 141 the output was
 //! closed.
 //!
-//! The folders are layers, and each uses only those below it. The staff's `labgrade` uses the public ones too.
-//!
-//! | layer | purpose |
-//! |---|---|
-//! | [`commands`] | one module for each command |
-//! | [`tracking`] | the saved results of tests, and the step at which a student is |
-//! | [`grading`] | the policy, the checks of a submission and the score: the same code at home and in the grader |
-//! | [`engine`] | finds and builds suites, and runs their seeds in several processes at a time |
-//! | [`outcome`] | the result of a run, and what the runs of a test add up to |
-//! | [`course`], [`starter`], [`version`] | labs, steps and tests; the students' tree; its release |
-//! | `terminal`, [`system`] | progress display and line breaks; files, processes, signals and exit codes |
+//! `commands` has a module for each command. `tracking` has the saved results of tests, and the step at which a student
+//! is. Whatever the grader needs too is in [`lab_core`].
 #![forbid(unsafe_code)]
 
-pub mod commands;
-pub mod course;
-pub mod engine;
-pub mod grading;
-pub mod outcome;
-pub mod sources;
-pub mod stand_in;
-pub mod starter;
-pub mod system;
-mod terminal;
-pub mod tracking;
-pub mod version;
+mod commands;
+mod tracking;
 
 use std::env;
 use std::ffi::OsString;
@@ -56,9 +37,12 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _};
+use lab_core::engine::workspace::tree_around;
+use lab_core::system::exit::end;
+use lab_core::{system, version};
 
+pub use commands::staff::COMMANDS as STAFF_COMMANDS;
 use commands::{completions, new, real, replay, run, stress, update, watch};
-use engine::workspace::tree_around;
 
 /// Learn distributed consensus by building it
 #[derive(Debug, clap::Parser)]
@@ -72,20 +56,13 @@ use engine::workspace::tree_around;
 )]
 struct Cli {
     #[command(subcommand)]
-    command: AnyCommand,
-}
-
-/// The commands of this program. The grader shares only the first group.
-#[derive(Debug, clap::Subcommand)]
-enum AnyCommand {
-    #[command(flatten)]
-    Shared(Box<Command>),
-    Container(commands::container::command::Args),
+    command: Command,
 }
 
 /// The students' commands. Each has a module of its own.
 #[derive(Debug, clap::Subcommand)]
-pub enum Command {
+#[allow(clippy::large_enum_variant, reason = "a program has one command")]
+enum Command {
     New(new::Args),
     Watch(watch::Args),
     Run(run::Args),
@@ -103,12 +80,12 @@ pub enum Command {
     Update(update::Args),
     Completions(completions::Args),
     Names(completions::NamesArgs),
+    Container(commands::container::command::Args),
 }
 
 impl Command {
-    /// Runs the command. `whole` is the complete command line interface. Returns an error if the command
-    /// could not begin.
-    pub fn run(&self, whole: clap::Command) -> io::Result<ExitCode> {
+    /// Runs the command. Returns an error if it could not begin.
+    fn run(&self) -> io::Result<ExitCode> {
         match self {
             Command::New(args) => new::run(args),
             Command::Watch(args) => watch::run(args),
@@ -122,10 +99,11 @@ impl Command {
             Command::Status(args) => commands::status::run(args),
             Command::Serve(args) => real::serve(args),
             Command::Mapreduce(args) => real::mapreduce(args),
-            Command::Doctor(_) => commands::doctor::run(&[]),
+            Command::Doctor(_) => commands::doctor::run(),
             Command::Update(args) => update::run(args),
-            Command::Completions(args) => completions::run(args, whole),
-            Command::Names(args) => completions::run_names(args, whole),
+            Command::Completions(args) => completions::run(args, Cli::command()),
+            Command::Names(args) => completions::run_names(args, Cli::command()),
+            Command::Container(args) => commands::container::command::run(args),
         }
     }
 }
@@ -148,10 +126,8 @@ fn dispatch(arguments: Vec<OsString>) -> ExitCode {
     let parsed = matches.and_then(|matches| Cli::from_arg_matches(&matches));
     let command = parsed.unwrap_or_else(|error| suggest(error).exit()).command;
     end(match command {
-        AnyCommand::Shared(command) => {
-            commands::container::enter(&arguments).unwrap_or_else(|| command.run(Cli::command()))
-        }
-        AnyCommand::Container(args) => commands::container::command::run(&args),
+        Command::Container(_) => command.run(),
+        _ => commands::container::enter(&arguments).unwrap_or_else(|| command.run()),
     })
 }
 
@@ -162,12 +138,4 @@ fn suggest(mut error: clap::Error) -> clap::Error {
         error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec!["run".into()]));
     }
     error
-}
-
-/// Ends the program with the exit code of its command, or with its error.
-pub fn end(done: io::Result<ExitCode>) -> ExitCode {
-    done.unwrap_or_else(|error| {
-        eprintln!("error: {error}");
-        ExitCode::from(system::exit::NOT_BEGUN)
-    })
 }

@@ -5,10 +5,10 @@ use std::ffi::OsString;
 use std::process::{Command, ExitCode};
 use std::{env, io};
 
-use crate::system::become_program;
+use lab_core::system::become_program;
 
 /// If the `arguments` begin with `LAB_` variables, runs this program again with them in its environment.
-pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
+pub(crate) fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     let assignments = arguments.iter().map_while(|word| word.to_str()?.split_once('='));
     let variables = Vec::from_iter(assignments.take_while(|(name, _)| name.starts_with("LAB_")));
     let rest = &arguments[variables.len()..];

@@ -11,12 +11,13 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap_complete::Shell;
+use lab_core::course::labs::Package;
+use lab_core::course::names::Names;
+use lab_core::course::syllabus::Syllabus;
+use lab_core::course::test_names;
+use lab_core::engine::workspace::tree_around;
 
-use crate::course::labs::Package;
-use crate::course::names::Names;
-use crate::course::syllabus::Syllabus;
-use crate::course::test_names;
-use crate::engine::workspace::tree_around;
+use crate::commands::staff;
 
 /// Prints a completion script for a shell
 ///
@@ -29,7 +30,7 @@ use crate::engine::workspace::tree_around;
   cargo lab completions bash > ~/.lab-completion   and in ~/.bashrc: source ~/.lab-completion
   cargo lab completions zsh > ~/.zfunc/_lab
   cargo lab completions fish > ~/.config/fish/completions/lab.fish")]
-pub struct Args {
+pub(crate) struct Args {
     shell: Shell,
     /// The command to complete
     #[arg(long, default_value = "lab")]
@@ -39,18 +40,20 @@ pub struct Args {
 /// Prints the names that can come next on a command line, for completion
 #[derive(Debug, clap::Args)]
 #[command(hide = true)]
-pub struct NamesArgs {
+pub(crate) struct NamesArgs {
     /// The words after the program name, up to the one to complete
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     words: Vec<String>,
 }
 
 /// Runs `cargo lab completions`. `command` is the whole command line interface.
-pub fn run(args: &Args, command: clap::Command) -> io::Result<ExitCode> {
+pub(crate) fn run(args: &Args, command: clap::Command) -> io::Result<ExitCode> {
     let mut script = Vec::new();
     // clap_complete would offer hidden commands too.
     let shown = command.get_subcommands().filter(|command| !command.is_hide_set()).cloned();
-    let mut command = clap::Command::new("lab").version(env!("CARGO_PKG_VERSION")).subcommands(shown);
+    let mut command = clap::Command::new("lab")
+        .version(env!("CARGO_PKG_VERSION"))
+        .subcommands(shown.chain(staff::commands()?));
     clap_complete::generate(args.shell, &mut command, &args.name, &mut script);
     let script = String::from_utf8(script).map_err(io::Error::other)?;
     print(&with_names(args.shell, &args.name, script))
@@ -166,7 +169,7 @@ mod tests {
     fn names_are_completed_where_the_command_line_takes_them() {
         let tree = tempfile::tempdir().unwrap();
         let suite = tree.path().join("raft/tests/suite.rs");
-        crate::system::files::write_whole(&suite, "fn agree_2B() {}\nfn vote_2A() {}\n").unwrap();
+        lab_core::system::files::write_whole(&suite, "fn agree_2B() {}\nfn vote_2A() {}\n").unwrap();
         let mut command = crate::Cli::command();
         command.build();
         let next = |line: &str| {

@@ -6,8 +6,9 @@ use std::env;
 use std::io;
 use std::time::Duration;
 
-use crate::commands::container::engine;
-use crate::engine::seed::Seed;
+use lab_core::engine::seed::Seed;
+
+use lab_core::system::container;
 
 /// A subcommand that runs tests, and so may be affected by `LAB_` variables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +37,7 @@ const VARIABLES: [Variable; 15] = [
     ("LAB_INPROCESS", is_switch, "0 or 1"),
     ("LAB_HANDOVER", |value| ["fast", "futex"].contains(&value), "`fast` or `futex`"),
     ("LAB_CHECK", is_switch, "0 or 1"),
-    ("LAB_CONTAINER", |value| ["docker", "podman", "auto", "no"].contains(&value), engine::VALUES),
+    ("LAB_CONTAINER", |value| ["docker", "podman", "auto", "no"].contains(&value), container::VALUES),
     // These have a syntax of their own, which is checked where they are used.
     ("LAB_LOG", |_| true, ""),
     ("LAB_TIMELINE", |_| true, ""),

@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use clap::Command;
-
-use crate::course::examples;
-use crate::course::names::Names;
+use lab_core::course::examples;
+use lab_core::course::names::Names;
 
 /// The commands that only some trees can run, each with the directory that it needs.
 const NEEDS: [(&str, &str); 3] = [("play", "raft"), ("serve", "real/labserve"), ("mapreduce", "real/labjob")];

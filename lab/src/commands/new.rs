@@ -5,20 +5,20 @@ use std::io;
 use std::path::{Path, PathBuf, absolute};
 use std::process::ExitCode;
 
-use crate::course::syllabus::Syllabus;
-use crate::course::{compiler, embedded};
-use crate::engine::workspace::tree_around;
-use crate::starter::allow_list::TOOLCHAIN;
-use crate::system::files::resolved;
-use crate::system::git;
-use crate::version;
+use lab_core::course::syllabus::Syllabus;
+use lab_core::course::{compiler, embedded};
+use lab_core::engine::workspace::tree_around;
+use lab_core::starter::allow_list::TOOLCHAIN;
+use lab_core::system::files::resolved;
+use lab_core::system::git;
+use lab_core::version;
 
 /// Makes a new project to work in, as a git repository
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab new my-raft                  Raft and the services on it, as MIT taught them in 2023
   cargo lab new my-labs --course 2026    MIT's present labs, from MapReduce to shards")]
-pub struct Args {
+pub(crate) struct Args {
     /// A directory that does not exist yet or is empty
     directory: PathBuf,
     /// The course whose labs the project has, by the year in which MIT taught it [default: your staff's, or
@@ -87,7 +87,7 @@ fn place(directory: &Path) -> io::Result<PathBuf> {
     let out = absolute(directory).map_err(|_| refused("is not the name of a directory: try my-raft"))?;
     let out = resolved(&out);
     match fs::read_dir(&out).map(|mut entries| entries.next().is_some()) {
-        Ok(true) if crate::engine::workspace::has_lab(&out) => {
+        Ok(true) if lab_core::engine::workspace::has_lab(&out) => {
             return Err(refused("is already a project of the labs: run `cargo lab update` in it"));
         }
         Ok(true) => return Err(refused("is not empty: choose another name")),

@@ -6,12 +6,12 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use crate::course::labs::{Lab, Package};
-use crate::course::names::Names;
-use crate::engine::builder::cargo;
-use crate::engine::workspace::Workspace;
-use crate::system::become_program;
-use crate::system::files::{naming, read_text};
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::names::Names;
+use lab_core::engine::builder::cargo;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::become_program;
+use lab_core::system::files::{naming, read_text};
 
 /// The directory of the programs that run a store. A lab has a store if it needs this directory.
 const LABSERVE: &str = "real/labserve";
@@ -21,7 +21,7 @@ const PATH_OPTIONS: [&str; 2] = ["--directory", "--secret-file"];
 /// Runs your store on real sockets and disks, for Redis clients
 #[derive(Debug, clap::Args)]
 #[command(disable_help_flag = true)]
-pub struct ServeArgs {
+pub(crate) struct ServeArgs {
     /// A lab and options; `cargo lab serve --help` lists them
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "OPTION")]
     options: Vec<OsString>,
@@ -30,7 +30,7 @@ pub struct ServeArgs {
 /// Runs your MapReduce on real files, as processes of this machine
 #[derive(Debug, clap::Args)]
 #[command(disable_help_flag = true)]
-pub struct MapreduceArgs {
+pub(crate) struct MapreduceArgs {
     /// Files and options; `cargo lab mapreduce --help` lists them
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "FILE")]
     arguments: Vec<OsString>,

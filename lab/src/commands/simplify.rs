@@ -6,20 +6,20 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crossbeam_channel::Receiver;
+use lab_core::engine::protocol::Instructions;
+use lab_core::engine::recorded_run::{FoundCounterexample, Recording, usual_walks};
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::Suite;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::{Selection, Test, Workspace};
+use lab_core::outcome::verdict::TestVerdict;
+use lab_core::system::exit;
+use lab_core::system::files::write_whole;
+use lab_core::system::signals::is_closed;
 use suite_protocol::counterexample::{Counterexample, WALKS};
 
 use crate::commands::env_vars;
 use crate::commands::play::{own_scenario, shown};
-use crate::engine::protocol::Instructions;
-use crate::engine::recorded_run::{FoundCounterexample, Recording, usual_walks};
-use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
-use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Test, Workspace};
-use crate::outcome::verdict::TestVerdict;
-use crate::system::exit;
-use crate::system::files::write_whole;
-use crate::system::signals::is_closed;
 use crate::tracking::saved_results::named_or_last_run;
 
 /// Searches longer for the counterexample of a failure
@@ -34,7 +34,7 @@ use crate::tracking::saved_results::named_or_last_run;
   cargo lab simplify                            the last failure that was reported
   cargo lab simplify --save late-append         keep its counterexample as a test
   cargo lab simplify backup_2B 7 --walks 5000   search for even longer")]
-pub struct Args {
+pub(crate) struct Args {
     /// The name of the test, or a part of it that occurs in no other test [default: that of the last failure]
     test: Option<String>,
     /// The seed of the failing run [default: the seed of the last failure]

@@ -2,21 +2,23 @@
 //! Linux, so on other systems they run in a container.
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 use std::{fs, io};
 
-use crate::commands::container::engine::{self, Engine};
+use lab_core::course::{published, staff_file};
+use lab_core::engine::builder::{cargo, executable};
+use lab_core::engine::workspace::Workspace;
+use lab_core::starter::Files;
+use lab_core::system::become_program;
+use lab_core::system::container::{self, Engine};
+use lab_core::terminal::outline::CommandOutline;
+use lab_core::version;
+
 use crate::commands::container::launch::Container;
-use crate::course::{published, staff_file};
-use crate::engine::builder::{cargo, executable};
-use crate::engine::workspace::Workspace;
-use crate::starter::{Files, Release, listed};
-use crate::system::become_program;
-use crate::version;
 
 /// The names of the staff's commands in `labgrade`.
 pub const COMMANDS: [&str; 6] = ["grade", "batch", "merge", "similarity", "policy", "handout"];
@@ -31,23 +33,33 @@ fn cargo_run(package: &str) -> [&str; 6] {
 
 /// Runs the staff's program for these `arguments` in place of this process, with the same streams, signals and exit
 /// code. Returns `None` if the command is not for such a program.
-pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
+pub(crate) fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     let mut words = arguments.iter().map(|word| word.to_string_lossy()).skip_while(|word| word == "help");
     let command = words.next()?;
-    let is_staffs = COMMANDS.contains(&&*command) || command == "mutants";
-    // Only `labgrade` knows the options of the staff's commands.
-    let completes = command == "completions" && cfg!(target_os = "linux") && engine::choice().is_none();
-    if !is_staffs && !completes {
+    if !COMMANDS.contains(&&*command) && command != "mutants" {
         return None;
     }
-    let course = Workspace::find().ok().filter(|tree| tree.root().join("staff/labgrade").is_dir());
-    match (course, is_staffs) {
-        (Some(course), _) => Some(start(course.root(), &command, arguments)),
-        (None, true) => Some(Err(io::Error::other(format!(
+    Some(match clone_of_staff() {
+        Some(clone) => start(clone.root(), &command, arguments),
+        None => Err(io::Error::other(format!(
             "`{command}` is a command for staff: it works in the staff's clone, which has `staff/labgrade` in it"
-        )))),
-        (None, false) => None,
-    }
+        ))),
+    })
+}
+
+fn clone_of_staff() -> Option<Workspace> {
+    Workspace::find().ok().filter(|tree| tree.root().join("staff/labgrade").is_dir())
+}
+
+/// The staff's commands with their options, which only `labgrade` knows. Empty outside the staff's clone, and where
+/// `labgrade` would need a container. Blocks while it is built.
+pub(crate) fn commands() -> io::Result<Vec<clap::Command>> {
+    let runs_here = cfg!(target_os = "linux") && container::choice().is_none();
+    let Some(clone) = clone_of_staff().filter(|_| runs_here) else { return Ok(Vec::new()) };
+    let described = Command::new(build(clone.root(), "labgrade")?).arg("describe").output()?;
+    let grader: CommandOutline = serde_json::from_slice(&described.stdout)?;
+    let is_passed_on = |command: &&clap::Command| COMMANDS.contains(&command.get_name());
+    Ok(grader.into_command().get_subcommands().filter(is_passed_on).cloned().collect())
 }
 
 fn start(root: &Path, command: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
@@ -67,7 +79,7 @@ fn start(root: &Path, command: &str, arguments: &[OsString]) -> io::Result<ExitC
     eprintln!("Running {package} in a container of {engine}: its first build takes a few minutes.");
     if let Some(lab) = lab_to_release(arguments) {
         // Only git outside the container can log in to the course's repository.
-        return release(root, lab.as_deref(), || package_from(container, root));
+        return published::release(root, lab.as_deref(), || package_from(container, root));
     }
     if WITH_SANDBOX.contains(&command) {
         container.allow_sandbox();
@@ -85,27 +97,6 @@ fn package_from(mut container: Container, root: &Path) -> io::Result<Files> {
         return Err(io::Error::other("the package could not be made, so nothing was pushed; see above"));
     }
     published::fetch(&place.path().join("files").to_string_lossy())
-}
-
-/// Runs `handout --release` in the clone at `root`: adds `lab` to the released ones, and pushes the files that
-/// `package` then makes. Blocks while git works.
-pub fn release(
-    root: &Path,
-    lab: Option<&str>,
-    package: impl FnOnce() -> io::Result<Files>,
-) -> io::Result<ExitCode> {
-    let address = staff_file::check_release(root, lab)?;
-    lab.map_or(Ok(()), |lab| staff_file::add_to_released(root, lab))?;
-    let package = package()?;
-    let release = Release::of(&package).map_err(io::Error::other)?.expect("the clone has a release");
-    let labs = listed(release.labs.clone());
-    let is_new = published::publish(&package, &address, &format!("Release {labs}")).map_err(|error| {
-        io::Error::other(format!("course.toml releases {labs}, but nothing reached {address}: {error}"))
-    })?;
-    println!("{}: {labs}.", if is_new { "Released" } else { "Released already, with the same files" });
-    println!("Students run `cargo lab update`. New students run:\n");
-    println!("  {}\n  cargo lab new my-labs", release.install_command().unwrap_or_default());
-    Ok(ExitCode::SUCCESS)
 }
 
 /// If the command line is `handout --release`, returns its optional lab.
@@ -132,6 +123,11 @@ fn check_release(root: &Path, arguments: &[OsString]) -> io::Result<()> {
 /// Builds the program of `package` if necessary and runs it in place of this process.
 fn build_and_become(root: &Path, package: &'static str, arguments: &[OsString]) -> io::Result<ExitCode> {
     check_release(root, arguments)?;
+    become_program(Command::new(build(root, package)?).args(arguments))
+}
+
+/// Builds the program of `package` if necessary, and returns its path.
+fn build(root: &Path, package: &'static str) -> io::Result<PathBuf> {
     let mut build = Command::new(cargo());
     build.args(["build", "--quiet", "--package", package, "--message-format=json-render-diagnostics"]);
     let build = build.current_dir(root).stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
@@ -148,7 +144,7 @@ fn build_and_become(root: &Path, package: &'static str, arguments: &[OsString]) 
     let messages = String::from_utf8_lossy(&said.stdout);
     let program = messages.lines().find_map(|message| executable(message, package));
     match program {
-        Some(program) if said.status.success() => become_program(Command::new(program).args(arguments)),
+        Some(program) if said.status.success() => Ok(program),
         _ => Err(io::Error::other(format!("{package} does not build; see above"))),
     }
 }

@@ -5,18 +5,18 @@ use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language};
+use lab_core::course::test_names;
+use lab_core::engine::workspace::{Workspace, is_named_by_course};
+use lab_core::outcome::verdict::FailedSeed;
+use lab_core::outcome::warnings::Warnings;
+use lab_core::terminal::markdown::lay_out;
+use lab_core::terminal::text::{folded, padded, terminal_width};
 use serde::Serialize;
 
-pub use crate::tracking::step_order::Done;
+use crate::tracking::step_order::Done;
 
-use crate::course::labs::Lab;
-use crate::course::steps::{LabSteps, Language};
-use crate::course::test_names;
-use crate::engine::workspace::{Workspace, is_named_by_course};
-use crate::outcome::verdict::FailedSeed;
-use crate::outcome::warnings::Warnings;
-use crate::terminal::markdown::lay_out;
-use crate::terminal::text::{folded, padded, terminal_width};
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_count::StepCount;
 use crate::tracking::step_order::{At, StepOrder};
@@ -34,7 +34,7 @@ use crate::tracking::warning_lines::warning_lines;
   cargo lab status            all labs, and the steps of the one you are at
   cargo lab status 2B         the steps of a lab
   cargo lab status --json     for programs; see lab/status-json.md in the labs' repository")]
-pub struct Args {
+pub(crate) struct Args {
     /// Labs whose steps to show
     labs: Vec<String>,
     /// Print everything as JSON
@@ -44,7 +44,7 @@ pub struct Args {
 
 /// Parses the name of a lab as people type it: in a tree, any of its names there. A name for several labs
 /// gives the first.
-pub fn lab(name: &str) -> Result<Lab, String> {
+pub(crate) fn lab(name: &str) -> Result<Lab, String> {
     let Ok(workspace) = Workspace::find() else { return name.parse() };
     workspace.labs(name).map(|labs| labs[0]).map_err(|error| error.to_string())
 }

@@ -8,20 +8,19 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::test_names::is_own;
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::reports_of;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::{Selection, Workspace, may_be_same_test, short_name};
+use lab_core::outcome::tally::Tally;
+use lab_core::outcome::verdict::FailedSeed;
+use lab_core::outcome::warnings::Warnings;
+use lab_core::system::files::{fingerprint, naming, read_results, write_whole};
 use serde::{Deserialize, Serialize};
 use suite_protocol::rules;
 use walkdir::WalkDir;
-
-use crate::course::labs::{Lab, Package};
-use crate::course::test_names::is_own;
-use crate::engine::seed::Seed;
-use crate::engine::suite::reports_of;
-use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Workspace, may_be_same_test, short_name};
-use crate::outcome::tally::Tally;
-use crate::outcome::verdict::FailedSeed;
-use crate::outcome::warnings::Warnings;
-use crate::system::files::{fingerprint, naming, read_results, write_whole};
 
 /// The file with the results, relative to the tree. It is in the directory of the reports, which a container
 /// shares with the machine outside.
@@ -29,12 +28,12 @@ const FILE: &str = "target/lab-reports/progress.json";
 
 /// Fingerprints of the sources that the tests of each package depend on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sources(BTreeMap<Package, u64>);
+pub(crate) struct Sources(BTreeMap<Package, u64>);
 
 impl Sources {
     /// Reads the sources of the tree at `root`. The location of the tree does not matter, because students
     /// rename it.
-    pub fn read(root: &Path) -> Sources {
+    pub(crate) fn read(root: &Path) -> Sources {
         let place = root.display().to_string();
         let of = |package: Package| {
             let mut files = Vec::new();
@@ -49,7 +48,7 @@ impl Sources {
     }
 
     /// The fingerprint of the sources that the tests of a package depend on.
-    pub fn of(&self, package: Package) -> u64 {
+    pub(crate) fn of(&self, package: Package) -> u64 {
         self.0.get(&package).copied().unwrap_or_default()
     }
 }
@@ -76,10 +75,10 @@ pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
     }
 }
 
-/// The stored results of all tests, by their [unique names](crate::engine::workspace::unique_name). A short name, as in
+/// The stored results of all tests, by their [unique names](lab_core::engine::workspace::unique_name). A short name, as in
 /// a step, asks for the results of all the course's tests that share it.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub(crate) struct Progress {
     tests: BTreeMap<String, Known>,
 }
 
@@ -115,7 +114,7 @@ impl Known {
 /// The current state of a test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", rename_all = "lowercase")]
-pub enum State {
+pub(crate) enum State {
     /// Not tried, or failed with earlier sources.
     Open,
     /// Passed with this number of seeds.
@@ -130,12 +129,12 @@ pub enum State {
 
 impl Progress {
     /// Reads the stored results of the tree at `root`.
-    pub fn read(root: &Path) -> io::Result<Progress> {
+    pub(crate) fn read(root: &Path) -> io::Result<Progress> {
         Ok(Progress { tests: read_results(&root.join(FILE))? })
     }
 
     /// Reads the stored results, applies `change`, and stores them. Blocks while another command does the same.
-    pub fn update<T>(root: &Path, change: impl FnOnce(&mut Progress) -> T) -> io::Result<T> {
+    pub(crate) fn update<T>(root: &Path, change: impl FnOnce(&mut Progress) -> T) -> io::Result<T> {
         let path = root.join(FILE);
         let lock_file = path.with_extension("lock");
         let lock = || {
@@ -152,7 +151,7 @@ impl Progress {
 
     /// Adds the result of a test, given by its unique name, with these `sources`. A failure stays until the
     /// sources change, even if other seeds pass.
-    pub fn note(&mut self, test: &str, sources: u64, passed: u32, failure: Option<FailedSeed>) {
+    pub(crate) fn note(&mut self, test: &str, sources: u64, passed: u32, failure: Option<FailedSeed>) {
         if test != short_name(test) && !is_own(test) {
             // Earlier releases mixed the results of the tests that share this name.
             self.tests.remove(short_name(test));
@@ -235,7 +234,7 @@ impl Progress {
 
     /// Removes the failure of a test because its seed has now passed with the same sources, which can happen
     /// in real time.
-    pub fn take_back(&mut self, test: &str) {
+    pub(crate) fn take_back(&mut self, test: &str) {
         if let Some(known) = self.tests.get_mut(test) {
             known.failure = None;
         }
@@ -256,17 +255,17 @@ impl Progress {
     }
 
     /// Whether a test fails now but passed with earlier sources, so that a change must have broken it.
-    pub fn had_passed(&self, test: &str) -> bool {
+    pub(crate) fn had_passed(&self, test: &str) -> bool {
         self.known(test).any(|known| known.had_passed)
     }
 
     /// The seed of the latest failure of a test, with any sources.
-    pub fn failed_seed(&self, test: &str) -> Option<u64> {
+    pub(crate) fn failed_seed(&self, test: &str) -> Option<u64> {
         self.known(test).find_map(|known| Some(known.failure.as_ref()?.seed))
     }
 
     /// The state of a test with these `sources`.
-    pub fn of(&self, test: &str, sources: u64) -> State {
+    pub(crate) fn of(&self, test: &str, sources: u64) -> State {
         let all = Vec::from_iter(self.known(test));
         if let Some(failure) = all.iter().filter(|it| it.sources == sources).find_map(|it| it.failure.clone())
         {
@@ -345,7 +344,7 @@ mod tests {
     use suite_protocol::{Warning, WarningKind};
 
     use super::*;
-    use crate::outcome::run::{FinishedRun, RunResult};
+    use lab_core::outcome::run::{FinishedRun, RunResult};
 
     fn failure(seed: u64) -> FailedSeed {
         FailedSeed { seed, rule: None, headline: "it is wrong".into(), taught_rule: None }

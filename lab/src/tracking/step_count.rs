@@ -1,6 +1,7 @@
 //! [`StepCount`]: how many steps of a lab have passed. An edit does not take a step away, but leaves it unchecked.
 
-use crate::course::steps::Language;
+use lab_core::course::steps::Language;
+
 use crate::tracking::saved_results::{Progress, Sources};
 use crate::tracking::step_order::{Done, StepOrder};
 

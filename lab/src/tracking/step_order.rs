@@ -3,13 +3,13 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use lab_core::course::labs::Lab;
+use lab_core::course::model_code;
+use lab_core::course::names::Names;
+use lab_core::course::steps::{LabSteps, Language, Step};
+use lab_core::outcome::verdict::FailedSeed;
 use serde::Serialize;
 
-use crate::course::labs::Lab;
-use crate::course::model_code;
-use crate::course::names::Names;
-use crate::course::steps::{LabSteps, Language, Step};
-use crate::outcome::verdict::FailedSeed;
 use crate::tracking::saved_results::{Progress, Sources, State};
 
 /// All labs that have steps, except the optional ones that the user has not named.
@@ -221,7 +221,7 @@ impl StepOrder {
 /// The state of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Done {
+pub(crate) enum Done {
     /// At least one test fails.
     Failed,
     /// At least one test has not been tried yet, and none fails.
@@ -234,7 +234,7 @@ pub enum Done {
 
 impl Done {
     /// The state of a step whose tests have these states.
-    pub fn of<'a>(tests: impl IntoIterator<Item = &'a State>) -> Done {
+    pub(crate) fn of<'a>(tests: impl IntoIterator<Item = &'a State>) -> Done {
         let of_one = |state: &State| match state {
             State::Failed(_) => Done::Failed,
             State::Open => Done::Open,
@@ -246,7 +246,7 @@ impl Done {
 
     /// The index of the first step to do, from all steps in order. Skips lab 0 once another lab was begun,
     /// because it is optional.
-    pub fn first_to_do(steps: &[(Lab, Done)]) -> Option<usize> {
+    pub(crate) fn first_to_do(steps: &[(Lab, Done)]) -> Option<usize> {
         let is_begun = steps.iter().any(|(lab, done)| lab.is_graded() && *done != Done::Open);
         steps.iter().position(|(lab, done)| *done <= Done::Open && (lab.is_graded() || !is_begun))
     }

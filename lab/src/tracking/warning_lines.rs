@@ -1,9 +1,10 @@
 //! The stored warnings of several tests, as `watch` and `status` show them. One habit may cause the same
 //! warning in many tests, so each text is shown once.
 
-use crate::course::labs::Lab;
-use crate::course::steps::Language;
-use crate::outcome::warnings::CountedWarning;
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::Language;
+use lab_core::outcome::warnings::CountedWarning;
+
 use crate::tracking::saved_results::{Progress, Sources};
 
 /// A line for each warning that these tests have with the present sources.
@@ -51,8 +52,8 @@ mod tests {
     use suite_protocol::{Warning, WarningKind};
 
     use super::*;
-    use crate::outcome::run::{FinishedRun, RunResult};
-    use crate::outcome::tally::Tally;
+    use lab_core::outcome::run::{FinishedRun, RunResult};
+    use lab_core::outcome::tally::Tally;
 
     #[test]
     fn a_warning_of_several_tests_is_shown_once() {

@@ -7,7 +7,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use lab::stand_in::{GOOD, assert_says, put, put_workspace};
+use lab_core::stand_in::{GOOD, assert_says, put, put_workspace};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 

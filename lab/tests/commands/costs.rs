@@ -1,7 +1,7 @@
 //! `cargo lab run` ends with the costs of a solution, beside the reference figures in the lab's folder.
 
 use crate::{assert_says, lab, tree};
-use lab::stand_in::put;
+use lab_core::stand_in::put;
 
 /// `b_2B` measures a time. `a_2A` is like a test from before there were measurements.
 const MEASURES: &str = r#"pub fn behave(test: &str, _seed: u64) -> (u64, &'static str) {

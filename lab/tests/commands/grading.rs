@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use crate::{assert_says, lab, output, tree};
-use lab::stand_in::{BREAKS_RULES, GOOD, put};
-use lab::starter::Release;
+use lab_core::stand_in::{BREAKS_RULES, GOOD, put};
+use lab_core::starter::Release;
 
 const RELEASE: &str = "course = 2023\nlabs = ['2A', '3A']\n";
 const POLICY: &str = "labs = [\"2A\"]\n[seeds]\npublished = { first = 1, count = 4 }\nderived = 0\n";
@@ -179,7 +179,7 @@ fn a_repeated_run_does_not_count_against_the_time_of_its_test() {
 fn a_policy_has_points_for_each_lab_and_no_unknown_test() {
     let place = tree(GOOD);
     let root = place.path();
-    put(root, "raft/tests/suite.rs", &lab::stand_in::suite("raft", &["lab::a_2A", "lab::other_2A"]));
+    put(root, "raft/tests/suite.rs", &lab_core::stand_in::suite("raft", &["lab::a_2A", "lab::other_2A"]));
     let run = |more: &str| {
         put(root, "student.toml", &format!("{POLICY}{more}"));
         lab(root, &["run", "other", "--policy", "student.toml"])

@@ -25,6 +25,7 @@ fn the_release_profile_optimises_all_that_the_labs_use_and_nothing_that_only_the
     let others = [
         "--workspace",
         "--exclude=raft-labs",
+        "--exclude=lab-core",
         "--exclude=labgrade",
         "--exclude=labmutants",
         "--exclude=labdocs",
@@ -33,7 +34,7 @@ fn the_release_profile_optimises_all_that_the_labs_use_and_nothing_that_only_the
     assert_eq!(&only_of_command - &unoptimised, BTreeSet::new(), "add these to `profile.release.package`");
 
     let labs =
-        Vec::from_iter(lab::course::labs::Package::all().map(|lab| format!("--package={}", lab.name())));
+        Vec::from_iter(lab_core::course::labs::Package::all().map(|lab| format!("--package={}", lab.name())));
     let of_labs = crates(&Vec::from_iter(labs.iter().map(String::as_str)), "normal,dev");
     assert_eq!(&of_labs & &unoptimised, BTreeSet::new(), "remove these from `profile.release.package`");
 }

@@ -20,7 +20,7 @@ mod watch;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use lab::stand_in::{GOOD, assert_says, put, put_workspace};
+use lab_core::stand_in::{GOOD, assert_says, put, put_workspace};
 
 /// A tree of two tiny crates. Their suites use the same messages as the labs' suites.
 fn tree(raft: &str) -> tempfile::TempDir {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use lab::stand_in::{GOOD, put, suite};
+use lab_core::stand_in::{GOOD, put, suite};
 
 use crate::{assert_says, lab, output, tree};
 
@@ -115,7 +115,7 @@ fn tests_that_share_a_short_name_are_told_apart() {
     }"#,
     );
     let (root, function) = (place.path(), "fn a_2A() {}");
-    let suite = lab::stand_in::suite("raft", &["x::a_2A", "y::a_2A"]);
+    let suite = lab_core::stand_in::suite("raft", &["x::a_2A", "y::a_2A"]);
     put(root, "raft/tests/suite.rs", &suite.replace(function, "const _: () = ();"));
     put(root, "raft/tests/x/mod.rs", function);
     put(root, "raft/tests/y/mod.rs", function);

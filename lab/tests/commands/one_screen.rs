@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::{assert_says, lab, tree};
-use lab::stand_in::{put, suite};
+use lab_core::stand_in::{put, suite};
 use suite_protocol::play::TEST;
 
 /// Each test breaks one rule at one line, with its own number and a long report.

@@ -1,7 +1,7 @@
 //! A student's own tests run like the course's, and count for no grade.
 
 use crate::{assert_says, output, tree};
-use lab::stand_in::{put, suite};
+use lab_core::stand_in::{put, suite};
 
 /// Only the test `mine_2A` fails.
 const FAILS_MINE: &str = "pub fn behave(test: &str, _: u64) -> (u64, &'static str) {

@@ -3,7 +3,7 @@
 use std::fs::File;
 
 use crate::{assert_says, command, tree};
-use lab::stand_in::{put, suite};
+use lab_core::stand_in::{put, suite};
 
 #[test]
 fn the_address_and_the_way_out_follow_a_long_report() {

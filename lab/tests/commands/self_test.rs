@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use lab::stand_in::{GOOD, miss_a_race};
+use lab_core::stand_in::{GOOD, miss_a_race};
 
 use crate::{assert_says, lab, output, put, tree};
 

@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use lab::stand_in::{put, suite};
+use lab_core::stand_in::{put, suite};
 use suite_protocol::counterexample::SEARCHING;
 use suite_protocol::play::TEST;
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use crate::{assert_says, command, lab, lab_with, output, tree};
-use lab::stand_in::{GOOD, put, suite};
+use lab_core::stand_in::{GOOD, put, suite};
 
 /// `b_2B` fails with every seed from 5 upwards, for one of two reasons.
 const BAD: &str = r#"

@@ -153,7 +153,7 @@ fn the_manuals_archive_is_small_and_has_all_of_the_students_code() {
         assert!(archive.len() < 500_000 && entries < 200, "{} bytes in {entries} entries", archive.len());
         let code = git(
             &tree,
-            &Vec::from_iter(["ls-files"].into_iter().chain(lab::starter::student_files::student_dirs())),
+            &Vec::from_iter(["ls-files"].into_iter().chain(lab_core::starter::student_files::student_dirs())),
         );
         assert_says(&code, &["raft/src/raft.rs"]);
         assert_eq!(code.lines().find(|name| count(name.as_bytes()) == 0), None);
@@ -279,7 +279,8 @@ fn an_update_that_adds_tests_to_passed_steps_takes_no_step_away() {
     assert!(lab(place.path(), &["new", "my-raft"], &[]).1);
     let tree = place.path().join("my-raft");
     let tests_of = |lab: &str| {
-        let steps = lab::course::steps::LabSteps::read(&tree, lab.parse().unwrap()).unwrap().unwrap().steps;
+        let steps =
+            lab_core::course::steps::LabSteps::read(&tree, lab.parse().unwrap()).unwrap().unwrap().steps;
         Vec::from_iter(steps.into_iter().map(|step| step.tests))
     };
     // Imitate an older release, which lacks one test of each lab, and has passed all others of 2A.

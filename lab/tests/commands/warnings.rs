@@ -1,7 +1,7 @@
 //! Every command shows the warnings of runs that pass. Regression test: only `cargo test` did.
 
 use crate::{assert_says, lab, output, tree};
-use lab::stand_in::WARNS;
+use lab_core::stand_in::WARNS;
 
 #[test]
 fn run_status_and_stress_show_warnings_and_tests_that_tested_nothing() {

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use crate::{assert_says, command, lab, lab_with, output, tree};
-use lab::stand_in::{GOOD, LACKS_2E, put, put_optional_lab, suite};
+use lab_core::stand_in::{GOOD, LACKS_2E, put, put_optional_lab, suite};
 
 /// `b_2B` fails with every seed.
 const BAD: &str = "pub fn behave(test: &str, _: u64) -> (u64, String) {

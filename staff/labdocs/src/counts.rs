@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::course::labs::Lab;
-use lab::course::syllabus::Syllabus;
+use lab_core::course::labs::Lab;
+use lab_core::course::syllabus::Syllabus;
 use serde::Deserialize;
 
 use crate::workspace::{lab_tests, root};

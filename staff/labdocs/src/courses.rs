@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language};
-use lab::course::syllabus::Syllabus;
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language};
+use lab_core::course::syllabus::Syllabus;
 
 use crate::markdown::Page;
 use crate::mit_tests::Twins;

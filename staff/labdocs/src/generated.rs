@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
-use lab::course::labs::Lab;
-use lab::course::steps::Language::{Chinese, English};
-use lab::course::syllabus::Syllabus;
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::Language::{Chinese, English};
+use lab_core::course::syllabus::Syllabus;
 
 use crate::counts::Counts;
 use crate::workspace::{files, root};

@@ -2,8 +2,8 @@
 //!
 //! A limit that such a file leaves out of its tables is dead code here, so `make lint` rejects it.
 
-use lab::course::labs::Lab;
-use lab::course::steps::Language;
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::Language;
 
 include!(concat!(env!("OUT_DIR"), "/limits.rs"));
 

@@ -1,7 +1,7 @@
 //! [`Twins`]: MIT's tests of a course, each with the test that ports it.
 
-use lab::course::labs::Lab;
-use lab::course::syllabus::Syllabus;
+use lab_core::course::labs::Lab;
+use lab_core::course::syllabus::Syllabus;
 use test_index::MitTest;
 
 /// MIT's tests, in the order of its labs.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use lab::course::steps::Language;
+use lab_core::course::steps::Language;
 use labtest::rules::{is_of_safety, named};
 
 use crate::workspace::{files, root};

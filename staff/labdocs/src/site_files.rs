@@ -7,8 +7,8 @@ use std::error::Error;
 use std::fs;
 use std::path::Path;
 
-use lab::course::staff_file;
-use lab::starter::{self, Files};
+use lab_core::course::staff_file;
+use lab_core::starter::{self, Files};
 
 use crate::site_map::site_path;
 use crate::workspace::files;
@@ -23,7 +23,7 @@ pub fn read(root: &Path) -> Result<Files, Box<dyn Error>> {
 
 /// The files that git knows, and any new ones in `docs`.
 fn repository(root: &Path) -> Result<Files, Box<dyn Error>> {
-    let mut paths = Vec::from_iter(lab::sources::names(root)?.iter().map(|name| root.join(name)));
+    let mut paths = Vec::from_iter(lab_core::sources::names(root)?.iter().map(|name| root.join(name)));
     paths.extend(
         ["md", "html", "png", "svg", "toml"].into_iter().flat_map(|kind| files(&root.join("docs"), kind)),
     );
@@ -58,7 +58,7 @@ mod tests {
             let site = following(clone.path(), all.clone()).unwrap();
             let text = |page: &str| String::from_utf8_lossy(&site[page]).into_owned();
             [
-                text("docs/lab-2a.md").contains(lab::course::steps::RECIPE_FOLD[0]),
+                text("docs/lab-2a.md").contains(lab_core::course::steps::RECIPE_FOLD[0]),
                 text("docs/SUMMARY.md").contains("lab-3a.md"),
                 site.contains_key("docs/zh/lab-3a.md"),
             ]

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language, RECIPE_FOLD, Step, recipes_file};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language, RECIPE_FOLD, Step, recipes_file};
 
 use crate::limits;
 use crate::workspace::{self, root};

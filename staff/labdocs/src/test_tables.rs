@@ -1,10 +1,10 @@
-//! Generates the sections of `docs/tests.md`. [`lab::starter::test_tables`] fills in their tables.
+//! Generates the sections of `docs/tests.md`. [`lab_core::starter::test_tables`] fills in their tables.
 
 use std::path::PathBuf;
 
-use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language};
-use lab::starter::test_tables::{mark, page, source};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language};
+use lab_core::starter::test_tables::{mark, page, source};
 
 use crate::workspace::root;
 

@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use lab::course::labs::{Lab, Package};
-use lab::course::test_names;
-use lab::engine::workspace::short_name;
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::test_names;
+use lab_core::engine::workspace::short_name;
 
 /// The root directory of the repository.
 pub fn root() -> PathBuf {

@@ -44,11 +44,11 @@ mod runs;
 mod sandbox;
 mod support;
 
-use std::ffi::OsString;
+use std::io;
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser, Subcommand as _};
-use lab::commands::completions;
+use clap::{CommandFactory as _, Parser};
+use lab_core::terminal::outline::CommandOutline;
 
 use commands::{batch, doctor, grade, handout, policy, similarity};
 use intake::unpack;
@@ -59,7 +59,7 @@ use sandbox::isolation;
 #[command(
     name = "labgrade",
     bin_name = "cargo lab",
-    version = lab::version::OF_PROGRAM
+    version = lab_core::version::OF_PROGRAM
 )]
 struct Cli {
     #[command(subcommand)]
@@ -75,16 +75,10 @@ enum Command {
     Similarity(similarity::Args),
     Policy(policy::PolicyArgs),
     Handout(handout::Args),
-    Doctor(lab::commands::doctor::Args),
-    /// `cargo lab` passes this on, because only this program knows the options of the staff's commands
+    Doctor(doctor::Args),
+    /// Prints this command line as JSON, for `cargo lab completions`
     #[command(hide = true)]
-    Completions(completions::Args),
-    /// `cargo lab` with these arguments, for the tests in which a student takes a release
-    #[command(hide = true)]
-    Student {
-        #[arg(last = true)]
-        arguments: Vec<OsString>,
-    },
+    Describe,
     #[command(hide = true)]
     Sandbox(isolation::Args),
     #[command(hide = true)]
@@ -92,11 +86,11 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    lab::system::output::until_closed(dispatch)
+    lab_core::system::output::until_closed(dispatch)
 }
 
 fn dispatch() -> ExitCode {
-    lab::end(match &Cli::parse().command {
+    lab_core::system::exit::end(match &Cli::parse().command {
         Command::Grade(args) => grade::run(args),
         Command::Batch(args) => batch::run(args),
         Command::Merge(args) => batch::merge::run(args),
@@ -104,19 +98,15 @@ fn dispatch() -> ExitCode {
         Command::Policy(args) => policy::run(args),
         Command::Handout(args) => handout::run(args),
         Command::Doctor(_) => doctor::run(),
-        Command::Completions(args) => completions::run(args, all_commands()),
-        Command::Student { arguments } => Ok(lab::main(arguments.clone())),
+        Command::Describe => describe(),
         Command::Sandbox(args) => Ok(isolation::run(args)),
         Command::Unpack(args) => unpack::run(args),
     })
 }
 
-/// The commands of `cargo lab` in the staff's clone.
-fn all_commands() -> clap::Command {
-    let cli = Cli::command();
-    let staff =
-        cli.get_subcommands().filter(|command| lab::commands::staff::COMMANDS.contains(&command.get_name()));
-    lab::Command::augment_subcommands(clap::Command::new("lab")).subcommands(staff.cloned())
+fn describe() -> io::Result<ExitCode> {
+    serde_json::to_writer(io::stdout(), &CommandOutline::of(&Cli::command()))?;
+    Ok(ExitCode::SUCCESS)
 }
 
 #[cfg(test)]
@@ -130,11 +120,23 @@ mod tests {
             let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
             Vec::from_iter(shown.map(|command| command.get_name().to_owned()))
         };
-        assert_eq!(shown(Cli::command()), [&lab::commands::staff::COMMANDS[..], &["doctor"]].concat());
-        let completed = shown(all_commands());
-        assert!(
-            ["run", "grade"].iter().all(|name| completed.iter().any(|other| other == name)),
-            "{completed:?}"
-        );
+        assert_eq!(shown(Cli::command()), [&lab::STAFF_COMMANDS[..], &["doctor"]].concat());
+    }
+
+    #[test]
+    fn the_outline_has_each_option_with_its_choices() {
+        fn options(command: &clap::Command) -> Vec<String> {
+            let shown = command.get_arguments().filter(|argument| !argument.is_hide_set());
+            let own = shown.map(|argument| {
+                let choices = argument.get_action().takes_values().then(|| argument.get_possible_values());
+                let choices = Vec::from_iter(choices.iter().flatten().map(|choice| choice.get_name()));
+                format!("{} {:?} {choices:?}", command.get_name(), argument.get_long())
+            });
+            own.chain(command.get_subcommands().flat_map(options)).collect()
+        }
+        let outlined = CommandOutline::of(&Cli::command()).into_command();
+        assert_eq!(options(&outlined), options(&Cli::command()));
+        assert!(options(&outlined).iter().any(|option| option.starts_with("grade Some(\"policy\")")));
+        outlined.debug_assert();
     }
 }

@@ -12,8 +12,8 @@ use std::process::{Command, Stdio};
 
 mod packing;
 
-use lab::course::labs::Package;
-use lab::course::syllabus::Syllabus;
+use lab_core::course::labs::Package;
+use lab_core::course::syllabus::Syllabus;
 use labgrade_shared::records;
 use labgrade_shared::tree::{Scratch, Tree};
 use packing::{Files, packings, zip};
@@ -54,7 +54,7 @@ fn student_files(below: &Path) -> Files {
 
 fn lay(files: &[(impl AsRef<str>, impl AsRef<[u8]>)], at: &Path) {
     for (name, bytes) in files {
-        lab::system::files::write_whole(&at.join(name.as_ref()), bytes).unwrap();
+        lab_core::system::files::write_whole(&at.join(name.as_ref()), bytes).unwrap();
     }
 }
 

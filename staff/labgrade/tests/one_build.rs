@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 
 /// The crates that a command builds, each with its sets of features. Build scripts and macros may have other
 /// features.

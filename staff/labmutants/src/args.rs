@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 
 use super::combiner::DRAWN;
 

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use lab::course::labs::Package;
-use lab::engine::suite::{RunOptions, Suite};
-use lab::system::files::naming;
+use lab_core::course::labs::Package;
+use lab_core::engine::suite::{RunOptions, Suite};
+use lab_core::system::files::naming;
 use labgrade_shared::progress::ProgressLine;
 use labgrade_shared::tree::{Scratch, Tree, fingerprint};
 use suite_protocol::{WATCHED, is_watched};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 use labgrade_shared::header::{Header, header_and_diff, labs_of, text_of};
 use labgrade_shared::records;
 use labgrade_shared::tree::Tree;
@@ -311,7 +311,7 @@ Labs: 2B, 2C
     fn bugs_come_from_the_folders_of_labs_and_from_a_courses_own_files() {
         let place = tempfile::tempdir().unwrap();
         let put =
-            |name: &str, text: &str| lab::stand_in::put(&place.path().join("staff/mutants"), name, text);
+            |name: &str, text: &str| lab_core::stand_in::put(&place.path().join("staff/mutants"), name, text);
         let record = |name: &str| format!("Mutant: {name}\n{HEADER}In: raft/src/a.rs\n-a\n+b\n");
         put("2B/commit-rule.records", &record("1-in-a-folder"));
         put("2B/2-patch-in-a-folder.patch", &format!("{HEADER}{DIFF}"));
@@ -330,7 +330,7 @@ Labs: 2B, 2C
     #[test]
     fn a_variant_may_be_a_record() {
         let place = tempfile::tempdir().unwrap();
-        let put = |name: &str, text: &str| lab::stand_in::put(&place.path().join("staff"), name, text);
+        let put = |name: &str, text: &str| lab_core::stand_in::put(&place.path().join("staff"), name, text);
         let record = "Variant: small\nWhy it is right: it is\nDiffers in: b\nIn: raft/src/a.rs\n-a\n+b\n";
         put("mutants/README.md", "Mutants.\n");
         put("solutions/README.md", "Correct solutions.\n");
@@ -349,7 +349,7 @@ Labs: 2B, 2C
     fn a_variant_replaces_whole_directories_or_is_a_patch() {
         let place = tempfile::tempdir().unwrap();
         let put = |name: &str, text: &str| {
-            lab::stand_in::put(&place.path().join("staff/mutants/correct"), name, text)
+            lab_core::stand_in::put(&place.path().join("staff/mutants/correct"), name, text)
         };
         let about = |name: &str| format!("Variant: {name}\nWhy it is right: it is\nDiffers in: a,\n  b\n");
         let solution =

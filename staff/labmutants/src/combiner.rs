@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use lab::course::labs::Lab;
-use lab::starter::student_files::student_dirs;
-use lab::starter::tokio;
-use lab::system::files::digest;
-use lab::system::files::naming;
+use lab_core::course::labs::Lab;
+use lab_core::starter::student_files::student_dirs;
+use lab_core::starter::tokio;
+use lab_core::system::files::digest;
+use lab_core::system::files::naming;
 use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::Variant;
 use serde::Deserialize;
@@ -212,7 +212,7 @@ mod tests {
     use labgrade_shared::tree::tree;
 
     fn course(root: &Path) -> Combiner {
-        let put = |name: &str, text: &str| lab::stand_in::put(&root.join("staff"), name, text);
+        let put = |name: &str, text: &str| lab_core::stand_in::put(&root.join("staff"), name, text);
         let about = "Why it is right: it is\nDiffers in: little\n";
         put("mutants/README.md", "");
         put("solutions/whole/variant.txt", &format!("Variant: whole\n{about}Labs: 2A\n"));

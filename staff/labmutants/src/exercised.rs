@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use lab::engine::workspace::short_name;
+use lab_core::engine::workspace::short_name;
 
 use super::trial::correct::CorrectTrial;
 

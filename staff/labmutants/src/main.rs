@@ -35,8 +35,8 @@ use std::process::ExitCode;
 use std::{fs, io};
 
 use clap::Parser as _;
-use lab::engine::workspace::Workspace;
-use lab::system::files::write_whole;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::files::write_whole;
 use labgrade_shared::tree::{Tree, fingerprint};
 
 use args::Args;
@@ -48,7 +48,7 @@ use solution::{REFERENCE, Solution};
 use table::{Line, Table};
 
 fn main() -> ExitCode {
-    lab::system::output::until_closed(|| lab::end(run(&Args::parse())))
+    lab_core::system::output::until_closed(|| lab_core::system::exit::end(run(&Args::parse())))
 }
 
 /// Runs the command. Returns an error if it could not get any results.

@@ -5,9 +5,9 @@ use std::sync::Mutex;
 use std::time::Instant;
 use std::{io, thread};
 
-use lab::course::labs::Package;
-use lab::engine::suite::Suite;
-use lab::system::files::write_whole;
+use lab_core::course::labs::Package;
+use lab_core::engine::suite::Suite;
+use lab_core::system::files::write_whole;
 use labgrade_shared::progress::ProgressLine;
 use serde_json::{Value, json};
 

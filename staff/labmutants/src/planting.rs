@@ -2,7 +2,7 @@
 
 use std::io;
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::Variant;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lab::course::labs::{Lab, Package};
+use lab_core::course::labs::{Lab, Package};
 use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::Variant;
 

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 use labgrade_shared::tree::{Tree, fingerprint};
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 use toml::{Table, Value};

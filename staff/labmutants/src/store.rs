@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-use lab::system::files::write_whole;
+use lab_core::system::files::write_whole;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

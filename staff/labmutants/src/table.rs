@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use lab::engine::workspace::short_name;
+use lab_core::engine::workspace::short_name;
 use serde::{Deserialize, Serialize};
 
 use super::catalogue::SolutionKind;

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use lab::course::labs::Package;
-pub(crate) use lab::engine::builder::BuildError;
-use lab::engine::builder::{self, Diagnostics, cargo_for_suite};
+use lab_core::course::labs::Package;
+pub(crate) use lab_core::engine::builder::BuildError;
+use lab_core::engine::builder::{self, Diagnostics, cargo_for_suite};
 use labgrade_shared::interrupted_build::{Ending, Mark, ended_by_itself};
 
 /// Builds the integration test `suite` of a package of the workspace at `root`, in the build directory

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use lab::course::labs::{Lab, Package};
+use lab_core::course::labs::{Lab, Package};
 use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::{Variant, all_graded};
 

@@ -10,9 +10,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{env, fs, io};
 
-use super::{OUTSIDE, is_inside};
+use lab_core::system::container::{OUTSIDE, is_inside};
+use lab_core::system::files::write_whole;
+
 use crate::commands::play::server::{self, HTML, NOT_FOUND, Site};
-use crate::system::files::write_whole;
 
 const REQUEST: &str = "open";
 
@@ -139,7 +140,7 @@ fn is_plain(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stand_in::put;
+    use lab_core::stand_in::put;
 
     fn get(address: &str) -> String {
         use std::io::Write as _;

@@ -5,12 +5,13 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use super::engine::Engine;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::become_program;
+use lab_core::system::container::Engine;
+use lab_core::system::files::naming;
+
 use super::launch::Container;
 use super::volumes;
-use crate::engine::workspace::Workspace;
-use crate::system::become_program;
-use crate::system::files::naming;
 
 /// Runs any command in the tests' container, or removes its builds
 ///

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::process::Stdio;
 use std::{env, fs, io};
 
+use lab_core::course::{compiler, image, staff_file};
+use lab_core::system::container::Engine;
+use lab_core::system::files::fingerprint;
 use suite_protocol::Platform;
 
-use super::engine::Engine;
 use super::proxies::{Proxies, private_directory};
 use super::settings;
-use crate::course::{compiler, image, staff_file};
-use crate::system::files::fingerprint;
 
 const OFFICIAL: &str = "docker.io/library/rust";
 /// This release of Debian has gdb 13. Version 15 cannot start programs in some virtual machines on Apple's M4.

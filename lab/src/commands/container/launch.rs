@@ -6,14 +6,15 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::{env, fs};
 
-use super::engine::Engine;
+use lab_core::course::{compiler, staff_file};
+use lab_core::system::container::{Engine, OUTSIDE};
+use lab_core::system::{git, signals};
+
 use super::image::{self, Gdb};
 use super::mounts::{Mounts, SHARED};
 use super::proxies::{Proxies, private_directory};
-use super::{OUTSIDE, REPORTS, browser, owner, settings, volumes};
+use super::{REPORTS, browser, owner, settings, volumes};
 use crate::commands::play::server::{PUBLISHED, free_port};
-use crate::course::{compiler, staff_file};
-use crate::system::{git, signals};
 
 /// Cargo's directory in the image.
 const CARGO_HOME: &str = "/usr/local/cargo";

@@ -6,7 +6,6 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `engine` | finds Docker or Podman |
 //! | `image` | chooses the compiler, and the image that has it |
 //! | `volumes` | the volumes that hold the builds |
 //! | `mounts` | the directories that the container shares, and their paths inside |
@@ -18,7 +17,6 @@
 
 pub(crate) mod browser;
 pub(crate) mod command;
-pub(crate) mod engine;
 mod image;
 pub(crate) mod launch;
 mod mounts;
@@ -32,15 +30,14 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs, io};
 
-use crate::course::embedded;
-use crate::engine::workspace::Workspace;
-use crate::system::files::fingerprint;
-use engine::{Engine, NoEngine};
+use lab_core::course::embedded;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::container::{Engine, NoEngine};
+use lab_core::system::files::fingerprint;
+
 use image::Gdb;
 use launch::Container;
 
-/// The variable that only our containers have. It names the directory for requests to the program outside.
-const OUTSIDE: &str = "LABCONTAINER_OUTSIDE";
 /// The directory of a tree's reports and timelines.
 const REPORTS: &str = "target/lab-reports";
 /// The path of this program's sources in the container.
@@ -65,14 +62,9 @@ const COMMANDS: [(&str, Gdb); 9] = [
     ("debug", Gdb::Necessary),
 ];
 
-/// Whether this program runs in a container that `cargo lab` has started.
-pub fn is_inside() -> bool {
-    env::var_os(OUTSIDE).is_some()
-}
-
 /// Runs the command with these `arguments` in a container if the user asked for one, or if virtual time needs
 /// one. Otherwise returns `None`.
-pub fn enter(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
+pub(crate) fn enter(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     let first = arguments.first()?;
     let (command, gdb) = COMMANDS.into_iter().find(|(name, _)| first == name)?;
     let has = |flag: &str| arguments.iter().any(|argument| argument == flag);

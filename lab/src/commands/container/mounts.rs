@@ -8,8 +8,9 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Component, Path, PathBuf, absolute};
 use std::{fs, io};
 
+use lab_core::system::files::resolved;
+
 use super::REPORTS;
-use crate::system::files::resolved;
 
 /// The parts of a tree's `target` that are the same inside and outside, because commands name their files.
 pub(super) const SHARED: [&str; 2] = [REPORTS, "target/lab-stress"];

@@ -1,7 +1,7 @@
 //! Docker Engine on Linux starts a container as the machine's root, whose files in the shared directories the user could
 //! not change. There, a container's program runs as the user.
 
-use super::engine::Engine;
+use lab_core::system::container::Engine;
 
 /// Its arguments are a directory that the user has just made, Cargo's directory, the volume for builds, and a command.
 ///

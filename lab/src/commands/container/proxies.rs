@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::{env, fs, io};
 
-use super::engine::Engine;
+use lab_core::system::container::Engine;
 
 /// The variables for proxies, which programs also read in capitals.
 const VARIABLES: [&str; 5] = ["http_proxy", "https_proxy", "all_proxy", "no_proxy", "cargo_http_proxy"];

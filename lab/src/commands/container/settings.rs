@@ -3,21 +3,21 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use lab_core::course::steps::Language;
+use lab_core::sources::NO_STAFF_FILE;
+use lab_core::system::cargo_settings;
+use lab_core::system::container::{self, Engine};
 use suite_protocol::SHOWN;
 use toml::{Table, Value};
 
-use super::engine::{self, Engine};
 use super::mounts::Mounts;
 use super::proxies::local_proxy;
-use crate::course::steps::Language;
-use crate::sources::NO_STAFF_FILE;
-use crate::system::cargo_settings;
 
 /// The variable that replaces the official image, for example by that of a mirror.
 pub(super) const IMAGE: &str = "LAB_IMAGE";
 /// The user's values of these variables would break the container.
 const KEPT_OUT: [&str; 8] =
-    [engine::VARIABLE, IMAGE, "PATH", "HOME", "TMPDIR", "CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"];
+    [container::VARIABLE, IMAGE, "PATH", "HOME", "TMPDIR", "CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"];
 const PASSED_ON: [&str; 7] = [
     "CARGO_NET_OFFLINE",
     "CLICOLOR_FORCE",

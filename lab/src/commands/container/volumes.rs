@@ -4,10 +4,10 @@
 use std::io;
 use std::path::Path;
 
-use super::engine::Engine;
-use crate::course::compiler;
-use crate::system::cargo_settings;
-use crate::system::files::fingerprint;
+use lab_core::course::compiler;
+use lab_core::system::cargo_settings;
+use lab_core::system::container::Engine;
+use lab_core::system::files::fingerprint;
 
 const CRATES: &str = "raft-labs-crates";
 const PREFIX: &str = "raft-labs-";

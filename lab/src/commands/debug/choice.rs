@@ -11,20 +11,19 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{env, fs, mem};
 
+use lab_core::engine::builder::build_shown_with;
+use lab_core::engine::protocol::Instructions;
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::Suite;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::Selection;
+use lab_core::engine::{Engine, Plan, Unit};
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::verdict::TestVerdict;
+use lab_core::system::files::write_whole;
+use lab_core::terminal::progress_display::WAITING;
+use lab_core::terminal::text::folded;
 use serde::Deserialize;
-
-use crate::engine::builder::build_shown_with;
-use crate::engine::protocol::Instructions;
-use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
-use crate::engine::time::Time;
-use crate::engine::workspace::Selection;
-use crate::engine::{Engine, Plan, Unit};
-use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::verdict::TestVerdict;
-use crate::system::files::write_whole;
-use crate::terminal::progress_display::WAITING;
-use crate::terminal::text::folded;
 
 /// The file in which the harness describes a run for the scripts, and the version that they read.
 const STOPS: &str = "stops.ndjson";

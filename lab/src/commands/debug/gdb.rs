@@ -5,11 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
+use lab_core::starter::student_files::student_dirs;
+use lab_core::system::exit;
+use lab_core::system::signals::run_in_foreground;
 use serde::Serialize;
-
-use crate::starter::student_files::student_dirs;
-use crate::system::exit;
-use crate::system::signals::run_in_foreground;
 
 /// The script that loads the others.
 pub(super) const ENTRY: &str = "lab_commands.py";

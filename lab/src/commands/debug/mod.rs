@@ -14,13 +14,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use lab_core::engine::seed::Seed;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::files::naming;
 use tempfile::TempDir;
 
 use crate::commands::{container, env_vars};
-use crate::engine::seed::Seed;
-use crate::engine::time::Time;
-use crate::engine::workspace::Workspace;
-use crate::system::files::naming;
 use crate::tracking::saved_results::{named_or_last_run, run_to_repeat};
 use choice::Search;
 use gdb::{Job, Session};
@@ -46,7 +46,7 @@ pub(crate) const NEEDS_VIRTUAL_TIME: &str = "a run in real time cannot be repeat
   cargo lab debug backup_2B 7 --print --at 412    stack and variables at event 412
   cargo lab debug backup_2B 7 --writes 'state.match_index[3]'
   cargo lab debug backup_2B 7 --writes commit_index --server 2")]
-pub struct Args {
+pub(crate) struct Args {
     /// The name of the test, or a part of it that occurs in no other test [default: that of the last failure]
     test: Option<String>,
     /// The seed, optionally with `@` and the build that found it [default: the seed of the last failure]

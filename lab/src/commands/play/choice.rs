@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use lab_core::course::labs::{Lab, Package};
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::reports_of;
+use lab_core::engine::workspace::Workspace;
 use suite_protocol::counterexample::LAST_COUNTEREXAMPLE;
 use suite_protocol::play::{lab_of, read_scenario};
 
 use super::{Args, shown};
-use crate::course::labs::{Lab, Package};
-use crate::engine::seed::Seed;
-use crate::engine::suite::reports_of;
-use crate::engine::workspace::Workspace;
 use crate::tracking::saved_results::run_to_repeat;
 
 /// The name of a scenario that has no file.

@@ -2,13 +2,13 @@
 
 use std::{fs, io};
 
+use lab_core::course::labs::{Lab, Package};
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::Suite;
 use suite_protocol::counterexample::LAST_COUNTEREXAMPLE;
 use suite_protocol::play::{Beginning, ScenarioFile, TEST, lab_of};
 
 use super::replay::{End, Replayer};
-use crate::course::labs::{Lab, Package};
-use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
 
 /// The result of a counterexample with the present code.
 #[derive(Clone, Debug, PartialEq, Eq)]

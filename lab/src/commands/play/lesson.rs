@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::{fs, io};
 
+use lab_core::system::typed_toml;
 use serde::{Deserialize, Serialize};
 use suite_protocol::play::{lab_of, read_scenario};
 
 use super::choice::package_of;
 use super::script::Script;
-use crate::system::typed_toml;
 
 /// The directory with one file for each lesson.
 const SOURCES: &str = "docs/lessons/sources";

@@ -32,17 +32,17 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use crossbeam_channel::{bounded, select};
+use lab_core::engine::builder::build_shown;
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::Suite;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::{exit, signals};
 use suite_protocol::play::{Beginning, ScenarioFile};
 
 use crate::commands::container::browser;
 use crate::commands::debug::NEEDS_VIRTUAL_TIME;
 use crate::commands::env_vars;
-use crate::engine::builder::build_shown;
-use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
-use crate::engine::time::Time;
-use crate::engine::workspace::Workspace;
-use crate::system::{exit, signals};
 use choice::{Choice, package_of};
 pub(crate) use counterexample::{CounterexampleVerdict, try_last_counterexample};
 use lesson::Lesson;
@@ -71,7 +71,7 @@ const OTHER_SCENARIOS: [&str; 6] = ["what", "exercise", "lesson", "counterexampl
   cargo lab play --lesson figure-8          does your Raft keep this rule?
   cargo lab play raft/scenarios/play-1.txt
   cargo lab play backup_2B 7 --at 412       takes over a test at event 412")]
-pub struct Args {
+pub(crate) struct Args {
     /// A lab, a scenario, or with --at the name of a test of Raft
     #[arg(value_name = "LAB|FILE|TEST")]
     what: Option<String>,

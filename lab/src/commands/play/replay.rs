@@ -4,16 +4,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
+use lab_core::engine::launch::Running;
+use lab_core::engine::protocol::Instructions;
+use lab_core::engine::recorded_run::{KEPT, file_stem};
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::Suite;
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::verdict::FailedSeed;
 use suite_protocol::play::{Note, Position, ScenarioFile};
 use suite_protocol::{Order, Report};
-
-use crate::engine::launch::Running;
-use crate::engine::protocol::Instructions;
-use crate::engine::recorded_run::{KEPT, file_stem};
-use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
-use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::verdict::FailedSeed;
 
 pub(super) struct Replayer {
     pub(super) suite: Suite,

@@ -3,16 +3,16 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use lab_core::course::labs::Package;
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::Suite;
+use lab_core::engine::time::Time;
+use lab_core::system::exit;
+use lab_core::system::files::write_whole;
 use suite_protocol::play::{Beginning, OWN_SCENARIOS, ScenarioFile, read_scenario};
 
 use super::replay::{End, Replayer};
 use super::session::shown;
-use crate::course::labs::Package;
-use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
-use crate::engine::time::Time;
-use crate::system::exit;
-use crate::system::files::write_whole;
 
 /// The result of a saved scenario that did not pass.
 #[derive(Debug)]

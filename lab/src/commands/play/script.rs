@@ -1,9 +1,8 @@
 //! [`Script`]: a scenario as a head and a list of moves. Only the suite knows what the statements mean.
 
+use lab_core::engine::seed::Seed;
 use suite_protocol::counterexample::Counterexample;
 use suite_protocol::play::{Beginning, HEAD, lab_of, words};
-
-use crate::engine::seed::Seed;
 
 #[derive(Clone, Debug)]
 pub(super) struct Script {

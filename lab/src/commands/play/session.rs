@@ -5,6 +5,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
 use crossbeam_channel::Receiver;
+use lab_core::course::labs::Package;
+use lab_core::engine::compile::{NotBuilt, build};
+use lab_core::engine::recorded_run::without_colours;
+use lab_core::engine::suite::Suite;
+use lab_core::system::files::write_whole;
 use serde::Serialize;
 use suite_protocol::play::{OWN_SCENARIOS, Position, ScenarioFile, words};
 use tempfile::TempDir;
@@ -13,11 +18,6 @@ use super::choice::exercises;
 use super::lesson::{Lesson, Rule};
 use super::replay::{End, Replay, Replayer};
 use super::script::Script;
-use crate::course::labs::Package;
-use crate::engine::compile::{NotBuilt, build};
-use crate::engine::recorded_run::without_colours;
-use crate::engine::suite::Suite;
-use crate::system::files::write_whole;
 
 /// The file, beside the reports, that always has the latest moves.
 const LAST_PLAY: &str = "last-play.txt";

@@ -3,11 +3,10 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
+use lab_core::engine::recorded_run::without_colours;
+use lab_core::outcome::locations::{Call, Located, ReportedLocation, Save};
+use lab_core::terminal::text::{counted, folded, one_line};
 use suite_protocol::SourceLocation;
-
-use crate::engine::recorded_run::without_colours;
-use crate::outcome::locations::{Call, Located, ReportedLocation, Save};
-use crate::terminal::text::{counted, folded, one_line};
 
 /// How many lines of source the first location gets, and each of the others.
 const LINES: [u32; 2] = [17, 3];

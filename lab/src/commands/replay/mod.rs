@@ -7,14 +7,15 @@ pub(crate) mod listing;
 use std::process::ExitCode;
 use std::{fs, io};
 
+use lab_core::engine::protocol::Instructions;
+use lab_core::engine::recorded_run::{Recording, with_first_screen};
+use lab_core::engine::seed::Seed;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::Workspace;
+use lab_core::outcome::verdict::TestVerdict;
+use lab_core::system::exit;
+
 use crate::commands::env_vars;
-use crate::engine::protocol::Instructions;
-use crate::engine::recorded_run::{Recording, with_first_screen};
-use crate::engine::seed::Seed;
-use crate::engine::time::Time;
-use crate::engine::workspace::Workspace;
-use crate::outcome::verdict::TestVerdict;
-use crate::system::exit;
 use crate::tracking::saved_results::named_or_last_run;
 
 /// Repeats a test run, and shows the lines that led to its failure
@@ -31,7 +32,7 @@ use crate::tracking::saved_results::named_or_last_run;
   cargo lab replay backup_2B 7@155f6068         as a report names it; tells if it is another build
   cargo lab replay backup_2B 7 --log debug      with all that you log from `debug` up
   cargo lab replay backup_2B 7 --log info,0,2   lines of servers 0 and 2 only")]
-pub struct Args {
+pub(crate) struct Args {
     /// The name of the test, or a part of it that occurs in no other test [default: that of the last failure]
     test: Option<String>,
     /// The seed, optionally with `@` and the build that found it [default: the seed of the last failure]

@@ -2,8 +2,9 @@
 
 use std::io;
 
+use lab_core::engine::recorded_run::Recorded;
+
 use super::failed_tests::FailedTest;
-use crate::engine::recorded_run::Recorded;
 
 /// How many failures may be repeated for the choice. The user waits for each.
 const EXAMINED_MAX: usize = 3;
@@ -40,12 +41,12 @@ fn is_clear(recorded: &Recorded) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::course::labs::Lab;
-    use crate::engine::recorded_run::FoundCounterexample;
-    use crate::engine::workspace::Test;
-    use crate::outcome::locations::Located;
-    use crate::outcome::run::FinishedRun;
-    use crate::outcome::tally::FirstFailure;
+    use lab_core::course::labs::Lab;
+    use lab_core::engine::recorded_run::FoundCounterexample;
+    use lab_core::engine::workspace::Test;
+    use lab_core::outcome::locations::Located;
+    use lab_core::outcome::run::FinishedRun;
+    use lab_core::outcome::tally::FirstFailure;
 
     /// The name of a failure is its rule. Its words say what its report has, and whether its step is unwritten.
     fn recording(name: &str, searches: bool) -> Recorded {

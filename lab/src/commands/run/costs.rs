@@ -7,15 +7,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use lab_core::course::staff_file;
+use lab_core::engine::workspace::Test;
+use lab_core::engine::{Engine, Plan, Unit};
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::tally::Tally;
+use lab_core::system::files::{naming, read_text, write_whole};
+use lab_core::terminal::text::{cut, folded};
 use suite_protocol::Measurement;
-
-use crate::course::staff_file;
-use crate::engine::workspace::Test;
-use crate::engine::{Engine, Plan, Unit};
-use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::tally::Tally;
-use crate::system::files::{naming, read_text, write_whole};
-use crate::terminal::text::{cut, folded};
 
 const SEED: u64 = 1;
 /// The width of the names, in columns.

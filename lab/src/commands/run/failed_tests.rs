@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::course::steps::Language;
-use crate::engine::workspace::{Selection, Test};
-use crate::outcome::tally::{FirstFailure, Tally};
-use crate::terminal::text::{counted, one_line};
+use lab_core::course::steps::Language;
+use lab_core::engine::workspace::{Selection, Test};
+use lab_core::outcome::tally::{FirstFailure, Tally};
+use lab_core::terminal::text::{counted, one_line};
+
 use crate::tracking::step_order::StepOrder;
 
 /// The maximum number of entries in the overview.
@@ -85,8 +86,8 @@ pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::course::labs::Lab;
-    use crate::outcome::run::FinishedRun;
+    use lab_core::course::labs::Lab;
+    use lab_core::outcome::run::FinishedRun;
 
     /// The overview of failures with these rules and locations. Each has its own text.
     fn overview_of(failures: &[(Option<&str>, &str)]) -> String {

@@ -3,21 +3,21 @@
 use std::path::Path;
 use std::{env, fs, io};
 
+use lab_core::engine::recorded_run::{
+    Recorded, Recording, with_counterexample, with_first_screen, without_colours,
+};
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::Selection;
+use lab_core::grading::policy::Policy;
+use lab_core::outcome::verdict::TestVerdict;
+use lab_core::outcome::violation_summary::command_for_run;
+use lab_core::system::files::write_whole;
+use lab_core::terminal::text::counted;
 use suite_protocol::LAST_FAILURE;
 use suite_protocol::counterexample::{LAST_COUNTEREXAMPLE, PLAY_LAST};
 
 use super::clearest;
 use super::failed_tests::{FailedTest, overview};
-use crate::engine::recorded_run::{
-    Recorded, Recording, with_counterexample, with_first_screen, without_colours,
-};
-use crate::engine::time::Time;
-use crate::engine::workspace::Selection;
-use crate::grading::policy::Policy;
-use crate::outcome::verdict::TestVerdict;
-use crate::outcome::violation_summary::command_for_run;
-use crate::system::files::write_whole;
-use crate::terminal::text::counted;
 use crate::tracking::saved_results::Progress;
 
 /// The maximum number of recorded runs. The harness keeps this number of timeline pages.
@@ -204,10 +204,10 @@ fn describe(failed: &FailedTest<'_>, text: &str, recorded: Option<&Recorded>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::course::labs::Lab;
-    use crate::engine::workspace::Test;
-    use crate::outcome::run::FinishedRun;
-    use crate::outcome::tally::FirstFailure;
+    use lab_core::course::labs::Lab;
+    use lab_core::engine::workspace::Test;
+    use lab_core::outcome::run::FinishedRun;
+    use lab_core::outcome::tally::FirstFailure;
 
     /// Regression test: after Ctrl-C, the command said that the test had not failed again.
     #[test]

@@ -1,7 +1,7 @@
 //! `cargo lab run`: runs the labs' tests like `cargo test`, and also shows the progress of each test, how
 //! many of its seeds fail, and its CPU time.
 //!
-//! The results come through the same channel as for the grader ([`crate::engine::protocol`]), without recordings.
+//! The results come through the same channel as for the grader ([`lab_core::engine::protocol`]), without recordings.
 //! Afterwards, the [`clearest`] early failure is repeated and recorded. In virtual time this is exactly
 //! the same run.
 
@@ -18,17 +18,18 @@ use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use lab_core::engine::batches::Batches;
+use lab_core::engine::queue::{Queue, Stop};
+use lab_core::engine::self_test;
+use lab_core::engine::test_lines::TestLines;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::{Selection, Test, Workspace};
+use lab_core::engine::{Over, fresh_seed, usual_seeds};
+use lab_core::grading::policy::Policy;
+use lab_core::system::exit;
+use lab_core::system::signals::interrupts;
+
 use crate::commands::env_vars;
-use crate::engine::batches::Batches;
-use crate::engine::queue::{Queue, Stop};
-use crate::engine::self_test;
-use crate::engine::test_lines::TestLines;
-use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Test, Workspace};
-use crate::engine::{Over, fresh_seed, usual_seeds};
-use crate::grading::policy::Policy;
-use crate::system::exit;
-use crate::system::signals::interrupts;
 use crate::tracking::saved_results::Progress;
 use session::{ReportOptions, Session, has_tolerated_violations};
 
@@ -50,7 +51,7 @@ use session::{ReportOptions, Session, has_tolerated_violations};
   cargo lab run 2A 2B --seeds 200        more seeds
   cargo lab run --policy student.toml    what the course has published of its policy, scored
   cargo lab run 2A --time real           on the wall clock")]
-pub struct Args {
+pub(crate) struct Args {
     /// Labs, parts of test names, or own_scenarios for your saved scenarios [default: all, except optional labs]
     filter: Vec<String>,
     /// Number of seeds for each test [default: 5 to 20, depending on the lab; 1 in real time]

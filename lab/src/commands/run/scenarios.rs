@@ -4,14 +4,14 @@ use std::io;
 use std::path::Path;
 
 use crossbeam_channel::Receiver;
+use lab_core::course::labs::Package;
+use lab_core::engine::builder::build_shown;
+use lab_core::engine::suite::Suite;
+use lab_core::engine::time::Time;
+use lab_core::system::exit;
+use lab_core::system::signals::is_closed;
 
 use crate::commands::play::{saved, shown};
-use crate::course::labs::Package;
-use crate::engine::builder::build_shown;
-use crate::engine::suite::Suite;
-use crate::engine::time::Time;
-use crate::system::exit;
-use crate::system::signals::is_closed;
 
 pub(super) const FILTER: &str = "own_scenarios";
 

@@ -5,21 +5,21 @@ use std::collections::BTreeSet;
 use std::io;
 
 use crossbeam_channel::Receiver;
+use lab_core::course::labs::Lab;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::{Selection, Workspace};
+use lab_core::engine::{Engine, Over};
+use lab_core::grading::policy::Policy;
+use lab_core::grading::preview::Preview;
+use lab_core::outcome::tally::{Outcome, Tally};
+use lab_core::outcome::warnings::RelaxedCheck;
+use lab_core::system::exit;
+use lab_core::system::signals::interrupts;
+use lab_core::terminal::text::folded;
 
 use super::failures::Reports;
 use super::{costs, failed_tests, table, warnings};
 use crate::commands::simplify;
-use crate::course::labs::Lab;
-use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Workspace};
-use crate::engine::{Engine, Over};
-use crate::grading::policy::Policy;
-use crate::grading::preview::Preview;
-use crate::outcome::tally::{Outcome, Tally};
-use crate::outcome::warnings::RelaxedCheck;
-use crate::system::exit;
-use crate::system::signals::interrupts;
-use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources};
 use crate::tracking::step_order::StepOrder;
 

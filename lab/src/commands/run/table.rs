@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::course::names::Names;
-use crate::engine::workspace::{Selection, Test};
-use crate::grading::policy::{Policy, points_text};
-use crate::grading::preview::Preview;
-use crate::grading::rounding::{apportioned, rounded, total};
-use crate::grading::score_sheet::ScoreSheet;
-use crate::grading::scoring::{Deduction, ScoredTest};
-use crate::outcome::tally::{Outcome, Tally};
-use crate::outcome::violation_summary::{ViolationSummary, replay_command};
-use crate::terminal::text::{counted, folded};
+use lab_core::course::names::Names;
+use lab_core::engine::workspace::{Selection, Test};
+use lab_core::grading::policy::{Policy, points_text};
+use lab_core::grading::preview::Preview;
+use lab_core::grading::rounding::{apportioned, rounded, total};
+use lab_core::grading::score_sheet::ScoreSheet;
+use lab_core::grading::scoring::{Deduction, ScoredTest};
+use lab_core::outcome::tally::{Outcome, Tally};
+use lab_core::outcome::violation_summary::{ViolationSummary, replay_command};
+use lab_core::terminal::text::{counted, folded};
 
 /// A table with one row for each lab.
 pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], names: &Names) -> String {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::engine::self_test;
-use crate::engine::workspace::{Selection, Test};
-use crate::outcome::tally::Tally;
-use crate::outcome::warnings::{CountedWarning, RelaxedCheck};
-use crate::terminal::text::folded;
+use lab_core::engine::self_test;
+use lab_core::engine::workspace::{Selection, Test};
+use lab_core::outcome::tally::Tally;
+use lab_core::outcome::warnings::{CountedWarning, RelaxedCheck};
+use lab_core::terminal::text::folded;
 
 /// The number of tests that are named for a warning. One mistake may cause it in every test.
 const TESTS_MAX: usize = 6;

@@ -13,13 +13,14 @@ use std::io;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use lab_core::engine::time::{Time, duration};
+use lab_core::engine::workspace::{Selection, Workspace};
+use lab_core::engine::{Over, self_test};
+use lab_core::outcome::tally::Tally;
+use lab_core::terminal::text::{counted, folded};
+
 use crate::commands::env_vars;
 use crate::commands::run::session::{ReportOptions, Session};
-use crate::engine::time::{Time, duration};
-use crate::engine::workspace::{Selection, Workspace};
-use crate::engine::{Over, self_test};
-use crate::outcome::tally::Tally;
-use crate::terminal::text::{counted, folded};
 use plan::{Pace, StressPlan};
 use state::State;
 use time_left::roughly;
@@ -42,7 +43,7 @@ const SEEDS: u64 = 1000;
   cargo lab stress 2B --seeds 20000      so many, counting those that were tried before
   cargo lab stress figure8 --until-fail  up to the first failure
   cargo lab stress 2B --fresh            from the beginning, whatever was found before")]
-pub struct Args {
+pub(crate) struct Args {
     /// Labs, or parts of test names [default: all tests, except those of optional labs]
     filter: Vec<String>,
     /// Number of seeds for each test [default: 1000]

@@ -7,13 +7,14 @@ use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use lab_core::engine::test_lines::TestLines;
+use lab_core::engine::workspace::{Selection, Test};
+use lab_core::engine::{Plan, Unit};
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::tally::Tally;
+
 use super::state::State;
 use super::time_left::{Estimate, roughly};
-use crate::engine::test_lines::TestLines;
-use crate::engine::workspace::{Selection, Test};
-use crate::engine::{Plan, Unit};
-use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::tally::Tally;
 
 /// The maximum number of seeds that a process of a suite gets at a time.
 pub(super) const UNIT: usize = 64;

@@ -9,17 +9,16 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use lab_core::engine::suite::Suite;
+use lab_core::engine::time::Time;
+use lab_core::engine::workspace::Selection;
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::tally::{FirstFailure, Tally};
+use lab_core::outcome::verdict::FailedSeed;
+use lab_core::outcome::warnings::Warnings;
+use lab_core::system::files::{fingerprint, read_results, write_whole};
+use lab_core::terminal::text::folded;
 use serde::{Deserialize, Serialize};
-
-use crate::engine::suite::Suite;
-use crate::engine::time::Time;
-use crate::engine::workspace::Selection;
-use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::tally::{FirstFailure, Tally};
-use crate::outcome::verdict::FailedSeed;
-use crate::outcome::warnings::Warnings;
-use crate::system::files::{fingerprint, read_results, write_whole};
-use crate::terminal::text::folded;
 
 /// The number of failing seeds kept for each test and kind of failure. These are the smallest ones.
 const SEEDS_MAX: usize = 5;

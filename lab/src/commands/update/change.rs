@@ -10,9 +10,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use lab_core::system::files::{naming, write_source};
 use walkdir::WalkDir;
-
-use crate::system::files::{naming, write_source};
 
 /// The directory for replaced and removed files.
 const KEPT: &str = ".lab-before-update";
@@ -148,8 +147,8 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let tree = place.path();
         let names = ["a/replaced", "b/removed", "c/d/added"];
-        crate::stand_in::put(tree, names[0], "old");
-        crate::stand_in::put(tree, names[1], "gone");
+        lab_core::stand_in::put(tree, names[0], "old");
+        lab_core::stand_in::put(tree, names[1], "gone");
         let before = texts(tree, names);
         let changes = names.map(str::to_owned).into_iter().zip([file("new"), None, file("more")]).collect();
         make(tree, &changes).unwrap();

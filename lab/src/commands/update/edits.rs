@@ -5,11 +5,12 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use lab_core::starter::allow_list::FOR_ASSISTANTS;
+use lab_core::starter::checksums::{LIST, checksum};
+use lab_core::starter::student_files::{is_own_test_file, is_student_file};
+use lab_core::starter::tokio;
+
 use super::change::{self, Changes};
-use crate::starter::allow_list::FOR_ASSISTANTS;
-use crate::starter::checksums::{LIST, checksum};
-use crate::starter::student_files::{is_own_test_file, is_student_file};
-use crate::starter::tokio;
 
 const IGNORE_FILE: &str = ".gitignore";
 

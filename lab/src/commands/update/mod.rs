@@ -14,18 +14,19 @@ use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::path::Path;
 use std::process::ExitCode;
 
-use crate::course::labs::{Lab, Package};
-use crate::course::syllabus::Syllabus;
-use crate::course::{embedded, staff_file};
-use crate::engine::workspace::Workspace;
-use crate::grading::preview::checksums;
-use crate::sources;
-use crate::starter::allow_list::{TOOLCHAIN, is_in};
-use crate::starter::checksums::checksum;
-use crate::starter::student_files::is_student_file;
-use crate::starter::{Files, listed, tokio};
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::syllabus::Syllabus;
+use lab_core::course::{embedded, staff_file};
+use lab_core::engine::workspace::Workspace;
+use lab_core::grading::preview::checksums;
+use lab_core::sources;
+use lab_core::starter::allow_list::{TOOLCHAIN, is_in};
+use lab_core::starter::checksums::checksum;
+use lab_core::starter::student_files::is_student_file;
+use lab_core::starter::{Files, listed, tokio};
+use lab_core::version;
+
 use crate::tracking::step_order::StepOrder;
-use crate::version;
 use change::Changes;
 use edits::Edits;
 
@@ -47,7 +48,7 @@ const NAMES: usize = 12;
   cargo lab update                  shows what it would change, and asks
   cargo lab update --course 2026    changes to MIT's present labs, and keeps your Raft
   cargo lab update --undo           back to what was before; once more, and the update is there again")]
-pub struct Args {
+pub(crate) struct Args {
     /// Do not ask
     #[arg(long)]
     yes: bool,

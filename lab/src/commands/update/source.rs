@@ -6,13 +6,13 @@
 use std::io;
 use std::path::Path;
 
-use crate::course::labs::Lab;
-use crate::course::syllabus::Syllabus;
-use crate::course::{embedded, published, staff_file};
-use crate::grading::preview::{checksums, parse_checksums};
-use crate::starter::checksums::{LIST, checksum};
-use crate::starter::student_files::is_student_file;
-use crate::starter::{self, Files, Release, listed};
+use lab_core::course::labs::Lab;
+use lab_core::course::syllabus::Syllabus;
+use lab_core::course::{embedded, published, staff_file};
+use lab_core::grading::preview::{checksums, parse_checksums};
+use lab_core::starter::checksums::{LIST, checksum};
+use lab_core::starter::student_files::is_student_file;
+use lab_core::starter::{self, Files, Release, listed};
 
 const BY_HAND: &str =
     "Get the newest package or project from your staff, and run `cargo lab update --from DIR`";
@@ -111,7 +111,8 @@ fn fetch(source: &str, owner: Option<&Release>) -> io::Result<Files> {
 
 /// The checksums of the sources of `cargo lab` in a package.
 fn program(package: &Files) -> Vec<String> {
-    package.iter().filter(|(name, _)| name.starts_with("lab/src/")).map(|(_, text)| checksum(text)).collect()
+    let is_source = |name: &str| name.starts_with("lab/src/") || name.starts_with("lab/core/src/");
+    package.iter().filter(|(name, _)| is_source(name)).map(|(_, text)| checksum(text)).collect()
 }
 
 #[cfg(test)]

@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::{fs, io};
 
+use lab_core::engine::seed::Seed;
+use lab_core::engine::suite::reports_of;
+use lab_core::system::files::write_whole;
 use suite_protocol::LAST_FAILURE;
 use suite_protocol::counterexample::LAST_COUNTEREXAMPLE;
 
 use super::job::FailedTest;
-use crate::engine::seed::Seed;
-use crate::engine::suite::reports_of;
-use crate::system::files::write_whole;
 
 /// The files by which these commands find a failure, with their contents.
 #[derive(Debug, PartialEq, Eq)]

@@ -14,10 +14,10 @@ use std::thread;
 use std::time::{Duration, SystemTime};
 
 use crossbeam_channel::{Receiver, Sender, bounded};
+use lab_core::course::labs::Package;
+use lab_core::system::signals::is_closed;
 use walkdir::WalkDir;
 
-use crate::course::labs::Package;
-use crate::system::signals::is_closed;
 use crate::tracking::saved_results::is_source;
 
 /// The interval between two scans of the student's files.
@@ -145,7 +145,7 @@ impl Scan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stand_in::put;
+    use lab_core::stand_in::put;
 
     /// Editors write a new file and then rename it.
     #[test]

@@ -1,8 +1,8 @@
 //! Puts the harness's advice on `inspect` into the user's language.
 
-use crate::course::steps::Language;
-use crate::outcome::locations::InspectAdvice;
-use crate::terminal::text::wrap;
+use lab_core::course::steps::Language;
+use lab_core::outcome::locations::InspectAdvice;
+use lab_core::terminal::text::wrap;
 
 /// The lines that the advice should take at most, so that the failure keeps the screen.
 const LINES_MAX: usize = 2;

@@ -30,15 +30,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{RecvTimeoutError, unbounded};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::Language;
+use lab_core::engine::workspace::Workspace;
+use lab_core::system::container::is_inside;
+use lab_core::system::exit;
+use lab_core::system::files::write_whole;
+use lab_core::system::signals::{interrupts, is_closed};
 
-use crate::commands::container::{self, browser};
+use crate::commands::container::browser;
 use crate::commands::env_vars;
-use crate::course::labs::Lab;
-use crate::course::steps::Language;
-use crate::engine::workspace::Workspace;
-use crate::system::exit;
-use crate::system::files::write_whole;
-use crate::system::signals::{interrupts, is_closed};
 use crate::tracking::step_order::StepOrder;
 use app::{Action, App};
 use changes::Changes;
@@ -67,7 +68,7 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(500);
   cargo lab watch         begins with the first step that is not done
   cargo lab watch 2C      begins with a lab
   cargo lab watch --once  runs once, prints what came of it, and ends")]
-pub struct Args {
+pub(crate) struct Args {
     /// The lab to begin with. An optional lab is left out unless you name it here
     #[arg(value_parser = crate::commands::status::lab)]
     pub lab: Option<Lab>,
@@ -107,7 +108,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
             Some(Action::Quit) => break,
             Some(Action::Run { all }) => app.begin(&sender, all)?,
             // A container has no shell that could continue this program.
-            Some(Action::Suspend) if container::is_inside() => {
+            Some(Action::Suspend) if is_inside() => {
                 app.say(
                     "Ctrl-Z does not work in a container: press q to quit",
                     "Ctrl-Z 在容器里不起作用：按 q 退出",

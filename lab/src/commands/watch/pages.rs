@@ -1,7 +1,7 @@
 //! Divides the details of a step into pages that fit the screen.
 
-use crate::course::steps::Language;
-use crate::terminal::text::counted;
+use lab_core::course::steps::Language;
+use lab_core::terminal::text::counted;
 
 use super::view::{Line, Style};
 

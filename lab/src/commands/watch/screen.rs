@@ -20,10 +20,10 @@ use crossterm::terminal::{
     LeaveAlternateScreen, disable_raw_mode, enable_raw_mode, size,
 };
 use crossterm::{execute, queue};
+use lab_core::system::exit;
+use lab_core::system::signals::run_in_foreground;
 
 use super::view::{Line, Style};
-use crate::system::exit;
-use crate::system::signals::run_in_foreground;
 
 /// Ends this process when its terminal has closed. crossterm reads keys from a closed terminal in an endless loop, so
 /// the main thread would never notice, and would keep one core busy.

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, HashSet};
 use std::fmt::Write as _;
 use std::path::Path;
 
-use crate::course::labs::Package;
+use lab_core::course::labs::Package;
+
 use crate::tracking::saved_results::collect;
 
 /// The maximum number of changed lines to show.
@@ -89,7 +90,7 @@ mod tests {
     #[test]
     fn files_are_named_relative_to_the_tree() {
         let place = tempfile::tempdir().unwrap();
-        crate::system::files::write_whole(&place.path().join("raft/src/raft.rs"), "1\n").unwrap();
+        lab_core::system::files::write_whole(&place.path().join("raft/src/raft.rs"), "1\n").unwrap();
         assert_eq!(Snapshot::read(place.path()), snapshot(&[("raft/src/raft.rs", "1\n")]));
     }
 }

@@ -3,13 +3,13 @@
 
 use crate::commands::play::CounterexampleVerdict;
 use crate::commands::replay::listing;
-use crate::course::steps::Language;
-use crate::engine::time::Time;
-use crate::outcome::tally::FirstFailure;
-use crate::outcome::verdict::TestVerdict;
-use crate::terminal::markdown::lay_out;
-use crate::terminal::text::{counted, cut, padded, wrap};
 use crate::tracking::step_order::{At, Done};
+use lab_core::course::steps::Language;
+use lab_core::engine::time::Time;
+use lab_core::outcome::tally::FirstFailure;
+use lab_core::outcome::verdict::TestVerdict;
+use lab_core::terminal::markdown::lay_out;
+use lab_core::terminal::text::{counted, cut, padded, wrap};
 use unicode_width::UnicodeWidthStr as _;
 
 use super::app::{App, rule_statement};
@@ -422,9 +422,9 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
-    use crate::engine::recorded_run::Recorded;
-    use crate::outcome::locations::LogLine;
-    use crate::outcome::run::FinishedRun;
+    use lab_core::engine::recorded_run::Recorded;
+    use lab_core::outcome::locations::LogLine;
+    use lab_core::outcome::run::FinishedRun;
 
     use super::*;
     use crate::tracking::step_order::StepOrder;

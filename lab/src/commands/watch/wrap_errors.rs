@@ -1,8 +1,7 @@
 //! Fits the compiler's errors to the width of the screen.
 
+use lab_core::terminal::text::{cut, wrap};
 use unicode_width::UnicodeWidthStr as _;
-
-use crate::terminal::text::{cut, wrap};
 
 /// Fits a compiler message to `width` columns. The rest of a long line of code follows after a colon, below
 /// the marks that point at the first part:

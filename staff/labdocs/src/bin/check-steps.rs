@@ -11,11 +11,11 @@ use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 use std::{env, fs};
 
-use lab::course::labs::{Lab, Package};
-use lab::course::steps::{LabSteps, Step};
-use lab::engine::builder::{cargo, suite_binary};
-use lab::engine::suite::{RunOptions, Seeds, Suite};
-use lab::outcome::verdict::TestVerdict;
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::steps::{LabSteps, Step};
+use lab_core::engine::builder::{cargo, suite_binary};
+use lab_core::engine::suite::{RunOptions, Seeds, Suite};
+use lab_core::outcome::verdict::TestVerdict;
 use labdocs::masked;
 use labdocs::workspace::root;
 
@@ -23,7 +23,7 @@ use labdocs::workspace::root;
 const LIMIT: Duration = Duration::from_secs(300);
 
 fn main() -> ExitCode {
-    lab::system::output::until_closed(conclude)
+    lab_core::system::output::until_closed(conclude)
 }
 
 fn conclude() -> ExitCode {

@@ -5,7 +5,7 @@ use std::error::Error;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    lab::system::output::until_closed(conclude)
+    lab_core::system::output::until_closed(conclude)
 }
 
 fn conclude() -> ExitCode {
@@ -20,7 +20,7 @@ fn conclude() -> ExitCode {
 
 fn write() -> Result<(), Box<dyn Error>> {
     for (path, text) in labdocs::generated::stale()? {
-        lab::system::files::write_whole(&path, text)?;
+        lab_core::system::files::write_whole(&path, text)?;
         println!("wrote {}", path.display());
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use lab::starter::Files;
+use lab_core::starter::Files;
 use labdocs::redirects::Redirects;
 use labdocs::site::{broken_links, with_link_below_title, with_site_text};
 use labdocs::site_files;
@@ -51,7 +51,7 @@ const EXAMPLES: [Example; 3] = [
 ];
 
 fn main() -> ExitCode {
-    lab::system::output::until_closed(conclude)
+    lab_core::system::output::until_closed(conclude)
 }
 
 fn conclude() -> ExitCode {

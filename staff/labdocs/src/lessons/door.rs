@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use lab::course::steps::Language;
+use lab_core::course::steps::Language;
 use serde::Deserialize;
 
 use super::Lesson;

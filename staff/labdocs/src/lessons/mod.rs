@@ -9,7 +9,7 @@ mod recording;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use lab::course::steps::Language::{self, Chinese, English};
+use lab_core::course::steps::Language::{self, Chinese, English};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 

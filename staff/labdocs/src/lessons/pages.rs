@@ -3,7 +3,7 @@
 //! A page lists the moves before the question. The lesson's own texts tell the rest of both runs, which the player
 //! shows move by move.
 
-use lab::course::steps::Language;
+use lab_core::course::steps::Language;
 
 use super::door::Door;
 use super::recording::Sentence;
@@ -159,7 +159,7 @@ fn list(sentences: &[Sentence]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use lab::course::steps::Language::{Chinese, English};
+    use lab_core::course::steps::Language::{Chinese, English};
 
     use super::*;
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-use lab::course::steps::Language;
+use lab_core::course::steps::Language;
 use serde::Deserialize;
 use serde_json::Value;
 

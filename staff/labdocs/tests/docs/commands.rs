@@ -81,8 +81,8 @@ fn lab(arguments: &[&str]) -> Option<String> {
         let mut known = commands.lines().filter_map(|line| line.trim().split(['(', ',', ' ', '{']).next());
         known.any(|command| command.to_lowercase() == first.replace('-', ""))
     };
-    let known = ["container", "mutants"].contains(&first)
-        || ["lab/src/lib.rs", "staff/labgrade/src/main.rs"].into_iter().any(is_listed);
+    let known =
+        first == "mutants" || ["lab/src/lib.rs", "staff/labgrade/src/main.rs"].into_iter().any(is_listed);
     (!known).then(|| format!("there is no `cargo lab {first}`"))
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language};
 use labdocs::workspace::root;
 use serde::Deserialize;
 

@@ -1,8 +1,8 @@
 //! Checks the structure of the guides, that every test has a description, and that generated parts are current.
 
-use lab::course::labs::Lab;
-use lab::course::steps::Language;
-use lab::starter::{Files, test_tables};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::Language;
+use lab_core::starter::{Files, test_tables};
 use labdocs::markdown::Page;
 use labdocs::mit_tests::Twins;
 use labdocs::workspace::{guide, lab_tests, root};

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use lab::course::syllabus::Syllabus;
+use lab_core::course::syllabus::Syllabus;
 use labdocs::markdown::Page;
 use labdocs::workspace::{files, root};
 
@@ -76,11 +76,11 @@ fn contents_pages_list_each_page_once() {
 #[test]
 fn the_starter_contains_its_pages() {
     let read = |name: &str| Some((name.to_owned(), fs::read(root().join(name)).ok()?.into()));
-    let course = lab::sources::names(&root()).unwrap().iter().filter_map(|name| read(name)).collect();
+    let course = lab_core::sources::names(&root()).unwrap().iter().filter_map(|name| read(name)).collect();
     let dir = tempfile::tempdir().unwrap();
     for syllabus in Syllabus::all() {
         let tree = dir.path().join(syllabus.name());
-        for (name, contents) in lab::starter::tree(&course, syllabus, None).unwrap() {
+        for (name, contents) in lab_core::starter::tree(&course, syllabus, None).unwrap() {
             fs::create_dir_all(tree.join(&name).parent().unwrap()).unwrap();
             fs::write(tree.join(name), contents).unwrap();
         }

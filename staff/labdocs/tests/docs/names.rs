@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use lab::course::labs::{Lab, Package};
+use lab_core::course::labs::{Lab, Package};
 use labdocs::markdown::Page;
 use labdocs::workspace::{files, lab_tests, root};
 
@@ -53,9 +53,14 @@ pub(crate) fn is_path(span: &str) -> bool {
 /// The environment variables that the harness reads.
 fn variables() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for package in
-        ["lab", "harness/labsim", "harness/test-runner", "harness/failure-report", "harness/test-cluster"]
-    {
+    for package in [
+        "lab",
+        "lab/core",
+        "harness/labsim",
+        "harness/test-runner",
+        "harness/failure-report",
+        "harness/test-cluster",
+    ] {
         for file in files(&root().join(package).join("src"), "rs") {
             let text = fs::read_to_string(file).unwrap();
             for (at, _) in text.match_indices("\"LAB_") {

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 use labdocs::markdown::Page;
 use labdocs::workspace::root;
 

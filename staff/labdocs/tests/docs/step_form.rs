@@ -1,8 +1,8 @@
 //! Keeps the steps easy to follow: a task gives a goal and no procedure, a recipe is a list, paragraphs are short,
 //! and code fits a terminal.
 
-use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language, Step};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language, Step};
 use labdocs::workspace::root;
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language, Step};
+use lab_core::course::labs::Lab;
+use lab_core::course::steps::{LabSteps, Language, Step};
 use labdocs::steps::{guide, renewed};
 use labdocs::workspace::{files, lab_tests, root};
 

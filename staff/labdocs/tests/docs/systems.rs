@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 use labdocs::workspace::{files, root};
 
 /// Outside Linux, `cargo test` runs in real time.

@@ -43,7 +43,7 @@ fn drawings_show_their_runs() {
             Err(why) => problems.push(format!("{}: {why}", path.display())),
             Ok(right) if right == text => {}
             Ok(right) if env::var_os("NEW_DRAWINGS").is_some() => {
-                lab::system::files::write_whole(&path, right).unwrap();
+                lab_core::system::files::write_whole(&path, right).unwrap();
             }
             Ok(right) => {
                 let equal = text.lines().zip(right.lines()).take_while(|(old, new)| old == new).count();

@@ -4,9 +4,9 @@ use std::fs;
 use std::process::Stdio;
 use std::sync::LazyLock;
 
-use lab::course::labs::Package;
-use lab::engine::builder::build_shown;
-use lab::engine::suite::Suite;
+use lab_core::course::labs::Package;
+use lab_core::engine::builder::build_shown;
+use lab_core::engine::suite::Suite;
 use labdocs::workspace::{files, root};
 use suite_protocol::Order;
 use suite_protocol::channel::spawn_with;

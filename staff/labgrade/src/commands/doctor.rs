@@ -5,8 +5,8 @@ use std::env;
 use std::io;
 use std::process::ExitCode;
 
-use lab::commands::doctor::{self, Finding, State};
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
+use lab_core::doctor::{self, Finding, State};
 
 use crate::runs::self_test::{SelfTests, prepared_suite};
 use crate::sandbox::isolation::Strength;
@@ -17,12 +17,21 @@ const NOTHING: &str = "nothing can be graded";
 const MISSES_RACES: &str = "nothing is graded, unless the policy has `allow_missed_races = true`";
 const NO_SELF_TEST: &str = "a race may get full marks";
 
+/// Checks what this machine lacks for grading, and why it matters
+///
+/// It builds the tests of one lab, which takes minutes the first time, and checks that the simulator finds some known
+/// races.
+///
+/// Exit code: 0 if the grader works; 1 if something necessary is missing; 2 if the check itself failed.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {}
+
 pub(crate) fn run() -> io::Result<ExitCode> {
     // The grader's container image names its course here, and starts in another directory.
     if let Some(course) = env::var_os("LABGRADE_COURSE") {
         env::set_current_dir(course)?;
     }
-    doctor::run_with(&[&sandbox], &|| stalls_of_image().unwrap_or_else(doctor::stalls))
+    doctor::run(&[&sandbox], &|| stalls_of_image().unwrap_or_else(doctor::stalls))
 }
 
 /// In the grader's image, checks the suites that were prepared there. Returns `None` elsewhere.

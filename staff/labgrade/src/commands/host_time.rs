@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use lab::commands::container;
+use lab_core::system::container;
 
 use crate::intake::policy::Policy;
 use crate::runs::policy_check::Checked;

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fs_err as fs;
-use lab::commands::container;
-use lab::course::labs::Lab;
-use lab::course::staff_file;
-use lab::grading::policy::names_of_staff;
-use lab::system::signals;
+use lab_core::course::labs::Lab;
+use lab_core::course::staff_file;
+use lab_core::grading::policy::names_of_staff;
+use lab_core::system::container;
+use lab_core::system::signals;
 
 use crate::intake::course;
 use crate::intake::policy::Policy;

@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use lab::course::labs::Lab;
-use lab::grading::policy::names_of_staff;
+use lab_core::course::labs::Lab;
+use lab_core::grading::policy::names_of_staff;
 
 use super::broken_time::{self, timed};
 use super::grade::grade_and_print;

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
-use lab::course::labs::{Lab, Package};
-use lab::course::staff_file;
-use lab::engine::workspace::has_lab;
-use lab::starter::student_files::{self, is_shared_with_solution, is_student_file};
-use lab::starter::{all_trees, package};
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::staff_file;
+use lab_core::engine::workspace::has_lab;
+use lab_core::starter::student_files::{self, is_shared_with_solution, is_student_file};
+use lab_core::starter::{all_trees, package};
 use labgrade_shared::variant::Variant;
 use toml::Value;
 
@@ -148,7 +148,7 @@ impl Course {
 
     /// The release that the course's tests come from. The grader itself may be of another one.
     pub(crate) fn release_name(&self) -> Option<String> {
-        lab::version::name(self.files.files.get(lab::version::FILE))
+        lab_core::version::name(self.files.files.get(lab_core::version::FILE))
     }
 
     /// The workspace to build, with the student's files from `handed_in`. A missing lab becomes an empty crate.
@@ -237,7 +237,7 @@ mod tests {
             ("staff/solutions/plain/raft/src/lib.rs", "another solution"),
             ("target/debug/x", "built"),
         ] {
-            lab::stand_in::put(place.path(), name, text);
+            lab_core::stand_in::put(place.path(), name, text);
         }
         let course = Course::open(place.path());
         (place, course)
@@ -270,7 +270,7 @@ mod tests {
         fs::write(below.join("suite.rs"), "").unwrap();
         let error = around(&below).unwrap_err().to_string();
         assert!(error.starts_with("which course? ") && error.ends_with("by --course DIR"), "{error}");
-        lab::stand_in::put(place.path(), "staff/labgrade/Cargo.toml", "");
+        lab_core::stand_in::put(place.path(), "staff/labgrade/Cargo.toml", "");
         assert_eq!(around(&below).unwrap(), place.path());
     }
 

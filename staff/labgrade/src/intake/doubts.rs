@@ -3,9 +3,9 @@
 //! Most such signs are harmless, such as a RAR archive with a report beside the sources. So they count only if the
 //! crate passes no test. The submission is then not read, and gets no zero.
 
-use lab::course::labs::Package;
-use lab::grading::submission::{Content, not_text};
-use lab::starter::Files;
+use lab_core::course::labs::Package;
+use lab_core::grading::submission::{Content, not_text};
+use lab_core::starter::Files;
 
 use super::modules;
 use super::unpack::SubmittedFile;

@@ -1,7 +1,7 @@
 //! Intake: from a student's archive or directory to the files that are graded.
 //!
 //! [`unpack`] reads the submission into memory, within limits. It runs in a separate process, because an archive
-//! may crash it. [`submission`] takes only the student's Rust files from it, and [`lab::grading::submission`]
+//! may crash it. [`submission`] takes only the student's Rust files from it, and [`lab_core::grading::submission`]
 //! searches these for forbidden code, token by token. [`statics`] and [`code_similarity`] make notes for the staff.
 //!
 //! [`course`] puts the files into a fresh copy of the course's workspace, without the course's own solution. There

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use lab::starter::Files;
+use lab_core::starter::Files;
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
 /// The longest path of an inline module that is searched, in bytes. No file can have a longer one.

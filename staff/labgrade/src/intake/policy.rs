@@ -1,6 +1,8 @@
-//! The policy of a course. Students' commands read it too, so [`lab::grading::policy`] defines it.
+//! The policy of a course. Students' commands read it too, so [`lab_core::grading::policy`] defines it.
 
-pub(crate) use lab::grading::policy::{DeadlinePolicy, DeductedBy, Policy, Published, SLOWEST, Visibility};
+pub(crate) use lab_core::grading::policy::{
+    DeadlinePolicy, DeductedBy, Policy, Published, SLOWEST, Visibility,
+};
 
 #[cfg(test)]
 mod tests {

@@ -18,8 +18,8 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Stdio};
 
-use lab::grading::submission::{Content, DEPTH_MAX, Refusal, SKIPPED};
-use lab::starter::student_files::student_dirs;
+use lab_core::grading::submission::{Content, DEPTH_MAX, Refusal, SKIPPED};
+use lab_core::starter::student_files::student_dirs;
 use nix::sys::resource::Resource;
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 //!
 //! The total is computed from exact points and rounded once. The terms are rounded too, and add up to it.
 
-use lab::grading::rounding::rounded;
+use lab_core::grading::rounding::rounded;
 use serde::Serialize;
 
 use crate::runs::results::{Adjustment, GradeState, GradebookTerms, Results, number, total};

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use clap::ValueEnum as _;
 use fs_err as fs;
-use lab::system::files::digest;
+use lab_core::system::files::digest;
 
 use super::formats::{self, Format};
 use crate::runs::results::{GradeState, Results};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use lab::outcome::violation_summary::ViolationSummary;
+use lab_core::outcome::violation_summary::ViolationSummary;
 
 use super::results::{ExampleRun, Results, TestStatus};
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use lab::course::labs::own_rules;
-use lab::grading::scoring::Scoring;
+use lab_core::course::labs::own_rules;
+use lab_core::grading::scoring::Scoring;
 use suite_protocol::rules;
 
 use super::results::{GradedTest, Results, number, total};
@@ -50,8 +50,8 @@ fn spared_rule(test: &GradedTest) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use lab::outcome::verdict::FailedSeed;
-    use lab::outcome::violation_summary::ViolationSummary;
+    use lab_core::outcome::verdict::FailedSeed;
+    use lab_core::outcome::violation_summary::ViolationSummary;
 
     use super::*;
     use crate::intake::policy::Visibility;

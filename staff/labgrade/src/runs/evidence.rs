@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::ZlibDecoder;
-use lab::engine::protocol::Instructions;
-use lab::outcome::first_location;
-use lab::outcome::run::{FinishedRun, RunResult};
-use lab::outcome::violation_summary::ViolationSummary;
-use lab::starter::student_files::is_student_file;
+use lab_core::engine::protocol::Instructions;
+use lab_core::outcome::first_location;
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::violation_summary::ViolationSummary;
+use lab_core::starter::student_files::is_student_file;
 use suite_protocol::{Preflight, Report};
 
 use super::results::{GradedTest, Results, ViolationLocation};

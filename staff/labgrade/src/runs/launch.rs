@@ -9,8 +9,8 @@ use std::process::Stdio;
 use std::thread;
 use std::time::Duration;
 
-use lab::engine::protocol::{self, Answer, Instructions};
-use lab::engine::suite::{LIST_ARGUMENTS, listed_tests, test_arguments};
+use lab_core::engine::protocol::{self, Answer, Instructions};
+use lab_core::engine::suite::{LIST_ARGUMENTS, listed_tests, test_arguments};
 
 use crate::sandbox::isolation::{self, Sandbox, SandboxExit, Strength};
 

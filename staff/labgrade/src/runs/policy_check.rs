@@ -9,8 +9,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use lab::course::labs::Lab;
-use lab::system::files::{read_text, write_whole};
+use lab_core::course::labs::Lab;
+use lab_core::system::files::{read_text, write_whole};
 use serde::{Deserialize, Serialize};
 
 use super::results::{Results, TestStatus};

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use lab::course::labs::Package;
-use lab::system::files::write_whole;
+use lab_core::course::labs::Package;
+use lab_core::system::files::write_whole;
 use serde::{Deserialize, Serialize};
 
 pub(super) struct Prepared {

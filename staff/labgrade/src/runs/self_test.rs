@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fs_err as fs;
-use lab::course::labs::Package;
-use lab::engine::self_test::{SelfTest, instructions, remedy};
+use lab_core::course::labs::Package;
+use lab_core::engine::self_test::{SelfTest, instructions, remedy};
 use suite_protocol::SELF_TEST;
 
 use super::launch;

@@ -1,5 +1,5 @@
-//! [`TestInProgress`]: runs a test in the [batches](lab::engine::batches) of its policy, and stores its
-//! [outcome](lab::outcome::tally).
+//! [`TestInProgress`]: runs a test in the [batches](lab_core::engine::batches) of its policy, and stores its
+//! [outcome](lab_core::outcome::tally).
 //!
 //! Inconclusive runs are tried again, up to twice. If some stay inconclusive and no run has failed, the test is
 //! not judged. A test ends with its first [runaway run](suite_protocol::channel::Runaways): it has failed, and each further
@@ -10,12 +10,12 @@ use std::mem;
 use std::ops::Range;
 use std::time::Duration;
 
-use lab::engine::batches::Batches;
-use lab::engine::protocol::{ATTEMPTS, Answer, retry};
-use lab::outcome::cause::Signature;
-use lab::outcome::run::{FinishedRun, RunResult};
-use lab::outcome::tally::{Outcome, Tally};
-use lab::outcome::violation_summary::ViolationSummary;
+use lab_core::engine::batches::Batches;
+use lab_core::engine::protocol::{ATTEMPTS, Answer, retry};
+use lab_core::outcome::cause::Signature;
+use lab_core::outcome::run::{FinishedRun, RunResult};
+use lab_core::outcome::tally::{Outcome, Tally};
+use lab_core::outcome::violation_summary::ViolationSummary;
 
 use super::results::{GradedTest, NOT_RUNNABLE, TestStatus, ViolationLocation};
 use crate::intake::policy::Published;

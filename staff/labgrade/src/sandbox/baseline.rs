@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use fs_err as fs;
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 use walkdir::WalkDir;
 
 use super::files_read;

@@ -9,8 +9,8 @@ use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use lab::system::cargo_settings;
-use lab::system::files::write_whole;
+use lab_core::system::cargo_settings;
+use lab_core::system::files::write_whole;
 use toml::{Table, Value};
 
 /// The sources of crates for a build.

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 
 use super::baseline::built_files;
 

@@ -15,8 +15,8 @@ use std::sync::Once;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use lab::course::labs::Package;
-use lab::engine::builder::{self, Diagnostics, build_suite};
+use lab_core::course::labs::Package;
+use lab_core::engine::builder::{self, Diagnostics, build_suite};
 use nix::sys::resource::{Resource, getrlimit};
 
 use super::cargo_home::CargoHome;
@@ -314,7 +314,7 @@ fn find_compiler(root: &Path) -> io::Result<(PathBuf, String)> {
         })?;
         Ok(String::from_utf8_lossy(&asked.stdout).trim().to_owned())
     };
-    let chosen = lab::course::staff_file::rust(root)?;
+    let chosen = lab_core::course::staff_file::rust(root)?;
     // The usual compiler may be the chosen one under another name, such as `stable`.
     for toolchain in [None, chosen.as_deref()] {
         let compiler = ask(toolchain, &["--verbose", "--version"])?;

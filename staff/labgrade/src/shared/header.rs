@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 
 /// The fields of a header by name, each with its line number.
 pub struct Header<'a> {

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use lab::course::labs::Lab;
-use lab::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
-use lab::starter::tokio;
-use lab::system::files::naming;
+use lab_core::course::labs::Lab;
+use lab_core::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
+use lab_core::starter::tokio;
+use lab_core::system::files::naming;
 
 use crate::header::{Header, header_and_diff, labs_of, text_of};
 use crate::records;

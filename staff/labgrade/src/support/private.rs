@@ -9,7 +9,7 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as 
 use std::path::Path;
 
 use fs_err as fs;
-use lab::system::files::write_with_mode;
+use lab_core::system::files::write_with_mode;
 
 use super::text::error_in;
 

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub(crate) use lab::stand_in::{GOOD, assert_says, put};
-use lab::stand_in::{put_workspace, suite};
+pub(crate) use lab_core::stand_in::{GOOD, assert_says, put};
+use lab_core::stand_in::{put_workspace, suite};
 use suite_protocol::play;
 use tempfile::TempDir;
 

@@ -37,9 +37,9 @@ fn fields<const N: usize>(results: &Value, test: &str, names: [&str; N]) -> [Val
 fn an_optional_lab_is_graded_from_the_crate_that_it_extends() {
     let place = &*empty();
     crate::course::workspace(&place.join("course"), &[("raft", GOOD, &["lab::a_2A"])]);
-    lab::stand_in::put_optional_lab(&place.join("course"));
+    lab_core::stand_in::put_optional_lab(&place.join("course"));
     put(place, "policy.toml", "labs = [\"2A\", \"2E\"]\n[seeds]\nderived = 0\n");
-    for (code, points) in [(GOOD, 1.0), (lab::stand_in::LACKS_2E, 0.0)] {
+    for (code, points) in [(GOOD, 1.0), (lab_core::stand_in::LACKS_2E, 0.0)] {
         put(place, "mine/raft/src/lib.rs", code);
         let results = grade(place, 0, "mine");
         let found = ["lab::a_2A", "lab::e_2E"].map(|test| fields(&results, test, ["points"]));
@@ -106,7 +106,7 @@ fn a_submission_becomes_a_score() {
     assert_eq!(missing, ["failed", "kvraft/src/lib.rs was not handed in"]);
 
     // Warnings cost no points, and reach the student.
-    put(place, "warns/raft/src/lib.rs", lab::stand_in::WARNS);
+    put(place, "warns/raft/src/lib.rs", lab_core::stand_in::WARNS);
     let results = grade(place, 0, "warns");
     let [points, warnings] = fields(&results, "lab::b_2B", ["points", "warnings"]);
     assert_eq!((points, &warnings["untested_runs"]), (json!(2.0), &json!(6)), "{results}");
@@ -172,7 +172,7 @@ fn hidden_tests_that_would_not_run_are_refused() {
         [(&["extra::h_2b"][..], "extra::h_2b belongs to no lab"), (&[], "these files add no test")]
     {
         let tests = [&["lab::a_2A", "lab::b_2B"], more].concat();
-        put(place, "hidden/raft/tests/suite.rs", &lab::stand_in::suite("raft", &tests));
+        put(place, "hidden/raft/tests/suite.rs", &lab_core::stand_in::suite("raft", &tests));
         assert_says(
             &run(place, 2, &["grade", "--prepare", "--policy", "policy.toml"]),
             &["hidden/raft/tests: ", why],

@@ -1,6 +1,6 @@
 //! A policy's points, from its file to the gradebook.
 
-use lab::stand_in::suite;
+use lab_core::stand_in::suite;
 
 use crate::course::{GOOD, assert_says, course, empty, file, put, run, workspace};
 

@@ -2,13 +2,14 @@
 //! the public one, which has all labs. `staff/handout/check_term` plays the same with an installed package,
 //! and grades.
 
-use std::fs;
 use std::path::Path;
-use std::process::Command;
+use std::process::{self, Command, ExitCode};
+use std::{env, fs, thread};
 
 use crate::course::{assert_says, file, put, said};
 
 const TOP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const STUDENTS_ARGUMENTS: &str = "STUDENTS_ARGUMENTS";
 const WORK: &str = "labs-2026/mapreduce/src/worker.rs";
 
 #[track_caller]
@@ -16,21 +17,34 @@ fn git(place: &Path, arguments: &str) -> String {
     said(Command::new("git").args(arguments.split(' ')).current_dir(place), 0)
 }
 
+/// Runs the staff's command in their clone, and the students' command anywhere else. Cargo builds only the first for
+/// these tests, so a copy of the running test plays the second.
 #[track_caller]
 fn lab(place: &Path, code: i32, arguments: &str) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_labgrade"));
-    // The students' command must not follow a course.toml of the repository in which this test runs.
-    command.env("NO_COURSE_FILE", if place.ends_with("clone") { "0" } else { "1" });
-    if !place.ends_with("clone") {
-        command.args(["student", "--"]);
+    let mut command;
+    if place.ends_with("clone") {
+        command = Command::new(env!("CARGO_BIN_EXE_labgrade"));
+        command.args(arguments.split(' ')).env("NO_COURSE_FILE", "0");
+    } else {
+        command = Command::new(env::current_exe().unwrap());
+        command.args(["--exact", "--nocapture", thread::current().name().unwrap()]);
+        // The students' command must not follow a course.toml of the repository in which this test runs.
+        command.env(STUDENTS_ARGUMENTS, arguments).env("NO_COURSE_FILE", "1");
     }
-    said(command.args(arguments.split(' ')).current_dir(place), code)
+    said(command.current_dir(place), code)
+}
+
+/// In a copy of the test that [`lab`] has started, runs the students' command and ends the process.
+fn play_student_if_asked() {
+    let Ok(arguments) = env::var(STUDENTS_ARGUMENTS) else { return };
+    let ended = lab::main(arguments.split(' ').map(Into::into).collect());
+    process::exit((0..=u8::MAX).find(|&code| ExitCode::from(code) == ended).unwrap().into());
 }
 
 /// A directory with a copy of this repository in `clone`, without a staff's file.
 fn with_clone() -> tempfile::TempDir {
     let place = tempfile::tempdir().unwrap();
-    for name in &lab::sources::names(Path::new(TOP)).unwrap() {
+    for name in &lab_core::sources::names(Path::new(TOP)).unwrap() {
         let (from, to) = (Path::new(TOP).join(name), place.path().join("clone").join(name));
         if from.is_file() && name != "course.toml" {
             fs::create_dir_all(to.parent().unwrap()).unwrap();
@@ -43,6 +57,7 @@ fn with_clone() -> tempfile::TempDir {
 /// Regression test: an update released every lab, and reverted the staff's README and tests.
 #[test]
 fn an_update_brings_what_the_staff_have_released_and_no_more() {
+    play_student_if_asked();
     let place = with_clone();
     let [clone, tree, served] = ["clone", "tree", "labs.git"].map(|name| place.path().join(name));
     git(place.path(), "init --bare labs.git");
@@ -97,6 +112,7 @@ fn an_update_brings_what_the_staff_have_released_and_no_more() {
 
 #[test]
 fn a_tree_from_before_the_staffs_file_follows_a_handout_without_a_package() {
+    play_student_if_asked();
     let place = with_clone();
     let [clone, tree, next] = ["clone", "tree", "next"].map(|name| place.path().join(name));
     lab(&clone, 0, "handout --out ../tree --lab 2");

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use lab::grading::policy::Policy;
-use lab::stand_in::{BREAKS_RULES, GOOD};
+use lab_core::grading::policy::Policy;
+use lab_core::stand_in::{BREAKS_RULES, GOOD};
 use serde_json::Value;
 
 use crate::course::{assert_says, file, put, run, shared_course};

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use lab::stand_in::{miss_a_race, suite};
+use lab_core::stand_in::{miss_a_race, suite};
 
 use crate::course::{GOOD, assert_says, course, file, labgrade, put, run, said};
 

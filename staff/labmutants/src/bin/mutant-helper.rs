@@ -30,7 +30,7 @@ enum Job {
 }
 
 fn main() -> ExitCode {
-    lab::end(run(Job::parse()))
+    lab_core::system::exit::end(run(Job::parse()))
 }
 
 fn run(job: Job) -> io::Result<ExitCode> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use lab::engine::suite::Suite;
+use lab_core::engine::suite::Suite;
 use labgrade_shared::progress::ProgressLine;
 use labgrade_shared::tree::{Scratch, Tree};
 

@@ -5,10 +5,10 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use lab::course::labs::Lab;
-use lab::course::test_names::is_advice;
-use lab::engine::suite::Seeds;
-use lab::outcome::verdict::TestVerdict;
+use lab_core::course::labs::Lab;
+use lab_core::course::test_names::is_advice;
+use lab_core::engine::suite::Seeds;
+use lab_core::outcome::verdict::TestVerdict;
 
 use super::super::trial::RunTests;
 use super::results::Fate;
@@ -89,8 +89,8 @@ impl<'a, R: RunTests> Hunt<'a, R> {
 
 #[cfg(test)]
 mod tests {
-    use lab::engine::suite::TestResult;
-    use lab::outcome::verdict::FailedSeed;
+    use lab_core::engine::suite::TestResult;
+    use lab_core::outcome::verdict::FailedSeed;
 
     use super::*;
 

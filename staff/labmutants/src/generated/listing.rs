@@ -5,9 +5,9 @@ use std::io;
 use std::ops::Range;
 use std::process::Command;
 
-use lab::course::labs::Package;
-use lab::engine::builder::cargo;
-use lab::starter::student_files::is_shared_with_solution;
+use lab_core::course::labs::Package;
+use lab_core::engine::builder::cargo;
+use lab_core::starter::student_files::is_shared_with_solution;
 use labgrade_shared::tree::{Scratch, Tree};
 use serde::Deserialize;
 

@@ -13,7 +13,7 @@ mod subject;
 use std::process::ExitCode;
 use std::{fs, io};
 
-use lab::system::files::naming;
+use lab_core::system::files::naming;
 use labgrade_shared::tree::Scratch;
 
 use super::args::Args;

@@ -50,7 +50,7 @@ impl Reasons {
 
 #[cfg(test)]
 mod tests {
-    use lab::outcome::verdict::FailedSeed;
+    use lab_core::outcome::verdict::FailedSeed;
 
     use super::*;
 

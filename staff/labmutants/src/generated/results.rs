@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::{fmt, io};
 
-use lab::outcome::verdict::FailedSeed;
+use lab_core::outcome::verdict::FailedSeed;
 use serde::{Deserialize, Serialize};
 
 use crate::store::{self, Stored};

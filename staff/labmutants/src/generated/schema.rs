@@ -10,8 +10,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::{fs, io};
 
-use lab::course::labs::Package;
-use lab::engine::suite::Suite;
+use lab_core::course::labs::Package;
+use lab_core::engine::suite::Suite;
 use labgrade_shared::tree::Tree;
 use proc_macro2::{TokenStream, TokenTree};
 use regex_lite::Regex;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use lab::course::labs::{Lab, Package};
+use lab_core::course::labs::{Lab, Package};
 use labgrade_shared::tree::{Scratch, Tree};
 
 use super::super::combiner::Combiner;

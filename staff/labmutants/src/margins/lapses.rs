@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use lab::course::labs::Lab;
-use lab::engine::workspace::short_name;
+use lab_core::course::labs::Lab;
+use lab_core::engine::workspace::short_name;
 use labgrade_shared::progress::ProgressLine;
 use labgrade_shared::variant::Variant;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use lab::outcome::run::FinishedRun;
-use lab::outcome::verdict::TestVerdict;
-use lab::outcome::warnings::WarningKind;
+use lab_core::outcome::run::FinishedRun;
+use lab_core::outcome::verdict::TestVerdict;
+use lab_core::outcome::warnings::WarningKind;
 use serde::{Deserialize, Serialize};
 
 use crate::store::{self, Stored};

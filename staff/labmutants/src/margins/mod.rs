@@ -8,7 +8,7 @@ mod survey;
 use std::io;
 use std::process::ExitCode;
 
-use lab::system::files::write_whole;
+use lab_core::system::files::write_whole;
 use labgrade_shared::progress::ProgressLine;
 use labgrade_shared::variant::Variant;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::{fmt, io};
 
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 use labgrade_shared::variant::Variant;
 
 use super::ledger::{Ending, MeasuredRun, RunsBySeed};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
-use lab::system::files::naming;
+use lab_core::system::files::naming;
 use labgrade_shared::variant::Variant;
 
 use crate::planting::{Forms, speaks_of};

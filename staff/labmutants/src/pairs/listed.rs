@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use lab::system::files::naming;
+use lab_core::system::files::naming;
 use serde::Deserialize;
 
 /// The file's path in the workspace.

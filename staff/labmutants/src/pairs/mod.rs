@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::process::ExitCode;
 
-use lab::system::files::write_whole;
+use lab_core::system::files::write_whole;
 use labgrade_shared::variant::Variant;
 
 use super::args::Args;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use lab::course::labs::{Lab, Package};
-use lab::engine::suite::Seeds;
-use lab::outcome::verdict::{FailedSeed, TestVerdict};
+use lab_core::course::labs::{Lab, Package};
+use lab_core::engine::suite::Seeds;
+use lab_core::outcome::verdict::{FailedSeed, TestVerdict};
 use serde::{Deserialize, Serialize};
 
 use super::RunTests;

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::io;
 use std::time::Duration;
 
-use lab::course::labs::Lab;
-use lab::engine::suite::{Seeds, TestResult};
-use lab::outcome::verdict::{FailedSeed, TestVerdict};
+use lab_core::course::labs::Lab;
+use lab_core::engine::suite::{Seeds, TestResult};
+use lab_core::outcome::verdict::{FailedSeed, TestVerdict};
 use suite_protocol::WATCHED;
 
 use super::RunTests;

@@ -7,9 +7,9 @@ pub(crate) mod mutant;
 
 use std::io;
 
-use lab::course::labs::Lab;
-use lab::engine::suite::{RunOptions, Seeds, Suite, TestResult};
-use lab::outcome::verdict::{FailedSeed, TestVerdict};
+use lab_core::course::labs::Lab;
+use lab_core::engine::suite::{RunOptions, Seeds, Suite, TestResult};
+use lab_core::outcome::verdict::{FailedSeed, TestVerdict};
 use serde::{Deserialize, Serialize};
 
 use correct::CorrectTrial;
@@ -90,7 +90,7 @@ fn fail_if_warned(mut result: TestResult, words: Option<&str>) -> TestResult {
 
 #[cfg(test)]
 mod tests {
-    use lab::outcome::warnings::{CountedWarning, WarningKind};
+    use lab_core::outcome::warnings::{CountedWarning, WarningKind};
 
     use super::fake::{Fake, NEVER};
     use super::*;

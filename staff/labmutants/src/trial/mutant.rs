@@ -5,10 +5,10 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use lab::course::labs::Lab;
-use lab::engine::suite::Seeds;
-use lab::engine::workspace::short_name;
-use lab::outcome::verdict::{FailedSeed, TestVerdict};
+use lab_core::course::labs::Lab;
+use lab_core::engine::suite::Seeds;
+use lab_core::engine::workspace::short_name;
+use lab_core::outcome::verdict::{FailedSeed, TestVerdict};
 use serde::{Deserialize, Serialize};
 use suite_protocol::is_watched;
 

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use lab::stand_in::put_workspace;
-pub(crate) use lab::stand_in::{GOOD, assert_says, put};
+use lab_core::stand_in::put_workspace;
+pub(crate) use lab_core::stand_in::{GOOD, assert_says, put};
 
 /// Writes a workspace and makes it a repository. See [`put_workspace`].
 pub(crate) fn workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {

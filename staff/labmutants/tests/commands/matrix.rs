@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::course::{GOOD, assert_says, file, labmutants, put, run, workspace};
-use lab::stand_in::put_optional_lab;
+use lab_core::stand_in::put_optional_lab;
 
 const SOURCE: &str = "\
 /// Whether it holds.

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use lab_core::course::steps::Language;
+use lab_core::engine::workspace::short_name;
+use lab_core::outcome::verdict::FailedSeed;
+use lab_core::system::files::read_text;
+
 use super::App;
-use crate::course::steps::Language;
-use crate::engine::workspace::short_name;
-use crate::outcome::verdict::FailedSeed;
-use crate::system::files::read_text;
 use crate::tracking::step_order::At;
 
 impl App {

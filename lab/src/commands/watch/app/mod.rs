@@ -13,19 +13,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::steps::Language;
+use lab_core::engine::compile::CompilerWarning;
+use lab_core::engine::recorded_run::Recorded;
+use lab_core::engine::workspace::short_name;
+use lab_core::grading::preview::Preview;
+use lab_core::outcome::verdict::FailedSeed;
+use lab_core::outcome::warnings::RelaxedCheck;
 
 use crate::commands::play::{CounterexampleVerdict, saved};
 use crate::commands::watch::bookmarks::Bookmarks;
 use crate::commands::watch::job::{FailedTest, Job, News};
 use crate::commands::watch::snapshot::Snapshot;
-use crate::course::labs::{Lab, Package};
-use crate::course::steps::Language;
-use crate::engine::compile::CompilerWarning;
-use crate::engine::recorded_run::Recorded;
-use crate::engine::workspace::short_name;
-use crate::grading::preview::Preview;
-use crate::outcome::verdict::FailedSeed;
-use crate::outcome::warnings::RelaxedCheck;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_count::StepCount;
 use crate::tracking::step_order::{At, Done, StepOrder};

@@ -3,19 +3,19 @@
 use std::io;
 use std::time::{Duration, Instant};
 
+use lab_core::course::labs::Package;
+use lab_core::course::steps::Language;
+use lab_core::engine::self_test;
+use lab_core::engine::workspace::short_name;
+use lab_core::outcome::tally::FirstFailure;
+use lab_core::outcome::verdict::FailedSeed;
+use lab_core::outcome::warnings::RelaxedCheck;
 use suite_protocol::counterexample::Counterexample;
 
 use super::{App, ShownFailure};
 use crate::commands::play::CounterexampleVerdict;
 use crate::commands::watch::inspect_advice;
 use crate::commands::watch::job::{FailedTest, News};
-use crate::course::labs::Package;
-use crate::course::steps::Language;
-use crate::engine::self_test;
-use crate::engine::workspace::short_name;
-use crate::outcome::tally::FirstFailure;
-use crate::outcome::verdict::FailedSeed;
-use crate::outcome::warnings::RelaxedCheck;
 use crate::tracking::saved_results::{Progress, State};
 use crate::tracking::step_order::{At, Done};
 use crate::tracking::warning_lines::warning_lines;

@@ -1,13 +1,13 @@
 use crate::commands::watch::view;
-use crate::outcome::run::FinishedRun;
-use crate::system::files::write_whole;
 
 use super::news::BUILD_LINE_EVERY;
 use super::*;
-use crate::outcome::tally::FirstFailure;
-use crate::system::files::read_text;
-use crate::terminal::markdown::lay_out;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use lab_core::outcome::run::FinishedRun;
+use lab_core::outcome::tally::FirstFailure;
+use lab_core::system::files::read_text;
+use lab_core::system::files::write_whole;
+use lab_core::terminal::markdown::lay_out;
 
 /// A course with two labs of one step each.
 fn app() -> (tempfile::TempDir, App) {
@@ -176,7 +176,7 @@ fn a_hint_follows_the_whole_failure_and_is_shown_at_once() {
 #[test]
 fn the_goal_comes_before_the_threads_that_hang() {
     let (_place, mut app) = app();
-    let mut recorded = crate::engine::recorded_run::Recorded::invented(Default::default());
+    let mut recorded = lab_core::engine::recorded_run::Recorded::invented(Default::default());
     recorded.stuck = vec!["a thread waits".into(); 100];
     tried(&mut app, "a_2A", failure());
     app.reports.get_mut("a_2A").unwrap().recorded = Some(recorded);
@@ -480,7 +480,7 @@ fn a_regression_has_hints_about_the_change() {
 
 #[test]
 fn warnings_and_the_graders_remarks_are_on_the_screen() {
-    use crate::outcome::{run::RunResult, tally::Tally, warnings::WarningKind};
+    use lab_core::outcome::{run::RunResult, tally::Tally, warnings::WarningKind};
     let (place, mut app) = app();
     let mut tally = Tally::new(&[7]);
     let warnings = vec![suite_protocol::Warning { kind: WarningKind::Suspicious, text: "it is odd".into() }];

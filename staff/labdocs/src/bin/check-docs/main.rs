@@ -52,7 +52,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    lab::system::output::until_closed(conclude)
+    lab_core::system::output::until_closed(conclude)
 }
 
 fn conclude() -> ExitCode {

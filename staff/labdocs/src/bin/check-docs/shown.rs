@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use lab::course::labs::Lab;
+use lab_core::course::labs::Lab;
 use labdocs::markdown::{Page, blocks};
 use labdocs::masked;
 use labdocs::workspace::lab_tests;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use lab::course::steps::Language::{Chinese, English};
+use lab_core::course::steps::Language::{Chinese, English};
 use serde_json::Value;
 
 use super::Recording;

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 
 use super::exports::{DEADLINE, System, TESTS, export};
 use super::questions::Assignment;

@@ -104,7 +104,8 @@ fn archive(passes: usize) -> Vec<u8> {
 
 /// Writes a system's export of the class into `class`.
 pub(super) fn export(system: System, class: &Path) -> Export {
-    let put = |name: String, bytes: &[u8]| lab::system::files::write_whole(&class.join(name), bytes).unwrap();
+    let put =
+        |name: String, bytes: &[u8]| lab_core::system::files::write_whole(&class.join(name), bytes).unwrap();
     let students = students();
     let mut cells = BTreeMap::new();
     for (place, student) in students.iter().enumerate() {

@@ -95,7 +95,8 @@ mod tests {
     fn folders_for_moodle_end_with_the_kind_of_submission() {
         let place = tempfile::tempdir().unwrap();
         let names = ["Amy Lee_7_assignsubmission_file_my_raft.rs", "Bo Li_8_assignsubmission_file"];
-        lab::system::files::write_whole(&place.path().join(names[0]).join("grade.md"), "earlier").unwrap();
+        lab_core::system::files::write_whole(&place.path().join(names[0]).join("grade.md"), "earlier")
+            .unwrap();
         class(names.map(|name| member(name, 1.0)), None).hand_back(place.path()).unwrap();
         let found = files(place.path()).into_iter().map(|(name, _)| name).filter(|it| it.ends_with(".md"));
         let folders = ["Amy Lee_7_assignsubmission_file_/grade.md", "Bo Li_8_assignsubmission_file/grade.md"];

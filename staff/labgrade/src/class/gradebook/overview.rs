@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use lab::course::labs::Lab;
-use lab::engine::workspace::unique_name;
+use lab_core::course::labs::Lab;
+use lab_core::engine::workspace::unique_name;
 
 use super::import_warnings::IMPORT;
 use super::warnings::{DOUBTFUL, MISREAD, UNGRADED};
@@ -339,7 +339,7 @@ mod tests {
         let mut amy = member("amy", |_| {});
         for test in &mut amy.results.as_mut().unwrap().tests {
             test.relaxed_checks
-                .push(lab::outcome::warnings::RelaxedCheck { rule: "a".into(), why: "b".into() });
+                .push(lab_core::outcome::warnings::RelaxedCheck { rule: "a".into(), why: "b".into() });
         }
         let text = class([amy, member("bob", |_| {})], None).markdown();
         assert_eq!(text.matches("| a | b | amy |").count(), 1, "{text}");

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use clap::ValueEnum as _;
-use lab::grading::scoring::{DeductionPolicy, Scoring};
-use lab::outcome::violation_summary::ViolationSummary;
+use lab_core::grading::scoring::{DeductionPolicy, Scoring};
+use lab_core::outcome::violation_summary::ViolationSummary;
 use serde_json::{Value, json};
 
 use super::adjustments::Adjustments;

@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::course::labs::Package;
+use lab_core::course::labs::Package;
 
 use super::columns::is_one_of;
 use super::entry::{ExportEntry, Sender};

@@ -22,7 +22,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use lab::grading::rounding::total;
+use lab_core::grading::rounding::total;
 
 use super::options::GradingArgs;
 use crate::class::deadlines::clones::{Clone, Clones};

@@ -16,12 +16,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::{Duration, SystemTime};
 
-use lab::commands::staff;
-use lab::course::labs::Lab;
-use lab::course::staff_file;
-use lab::course::syllabus::Syllabus;
-use lab::engine::workspace::Workspace;
-use lab::starter::{self, Release, listed};
+use lab_core::course::labs::Lab;
+use lab_core::course::published;
+use lab_core::course::staff_file;
+use lab_core::course::syllabus::Syllabus;
+use lab_core::engine::workspace::Workspace;
+use lab_core::starter::{self, Release, listed};
 
 use crate::intake::code_similarity::KnownSolutions;
 use crate::intake::course::{Course, student_part, without_git};
@@ -79,7 +79,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let root = Workspace::find()?.root().canonicalize()?;
     let Some(shown) = &args.out else {
         let package = || starter::package(&read(&root)?.files).map_err(io::Error::other);
-        return staff::release(&root, args.release.clone().flatten().as_deref(), package);
+        return published::release(&root, args.release.clone().flatten().as_deref(), package);
     };
     let course = read(&root)?;
     let release = Release::of(&course.files).map_err(io::Error::other)?;

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use lab::course::labs::{Lab, Package};
-use lab::course::syllabus::Syllabus;
-use lab::starter::student_files::{embedded_files, is_shared_with_solution, is_student_file};
-use lab::starter::{self, Release, StarterError};
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::syllabus::Syllabus;
+use lab_core::starter::student_files::{embedded_files, is_shared_with_solution, is_student_file};
+use lab_core::starter::{self, Release, StarterError};
 
 use super::registry_crate;
 use crate::intake::course::{Course, without_git};
@@ -281,7 +281,7 @@ fn the_command_is_prebuilt_below_a_workspace() {
         ("a b/crate/src/main.rs", "fn main() {}"),
         ("a b/crate/LICENSE-MIT", ""),
     ] {
-        lab::stand_in::put(place.path(), name, text);
+        lab_core::stand_in::put(place.path(), name, text);
     }
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../publish/dist");
     let done = Command::new(script).arg("a b").current_dir(&place).output().unwrap();

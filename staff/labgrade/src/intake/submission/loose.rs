@@ -1,6 +1,6 @@
 //! Takes files that were handed in without the directory of their lab.
 
-use lab::grading::submission::{Refusal, Submission};
+use lab_core::grading::submission::{Refusal, Submission};
 
 use super::names::original_name;
 use super::root::SubmittedDir;

@@ -1,4 +1,4 @@
-//! Finds the student's tree in a submission, inside any directories and archives. [`lab::grading::submission`]
+//! Finds the student's tree in a submission, inside any directories and archives. [`lab_core::grading::submission`]
 //! then decides which of its files count.
 //!
 //! If files are missing, for example because a student hands in only the one file that they wrote, the starter
@@ -13,9 +13,9 @@ mod tests;
 use std::collections::BTreeSet;
 use std::io;
 
-use lab::course::labs::Package;
-use lab::grading::forbidden_code::ForbiddenCode;
-use lab::grading::submission::{Content, Refusal, Submission, entries};
+use lab_core::course::labs::Package;
+use lab_core::grading::forbidden_code::ForbiddenCode;
+use lab_core::grading::submission::{Content, Refusal, Submission, entries};
 
 use super::course::{Course, is_handed_in};
 use super::doubts::{self, IntakeDoubt};

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::course::labs::Package;
-use lab::grading::submission::Refusal;
-use lab::starter::student_files::student_dirs;
+use lab_core::course::labs::Package;
+use lab_core::grading::submission::Refusal;
+use lab_core::starter::student_files::student_dirs;
 
 use super::{NOTES_MAX, unclear};
 use crate::intake::unpack::SubmittedFile;

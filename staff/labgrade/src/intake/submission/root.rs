@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use lab::grading::submission::{Content, Handout, Refusal, Submission, entries};
-use lab::starter::student_files::student_dirs;
+use lab_core::grading::submission::{Content, Handout, Refusal, Submission, entries};
+use lab_core::starter::student_files::student_dirs;
 
 use super::{Given, unclear};
 use crate::intake::unpack::SubmittedFile;

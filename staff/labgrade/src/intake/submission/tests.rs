@@ -4,8 +4,8 @@ use std::io::Cursor;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use lab::grading::submission::{DEPTH_MAX, FILES_MAX, TEXT_MAX};
-use lab::system::files::write_whole;
+use lab_core::grading::submission::{DEPTH_MAX, FILES_MAX, TEXT_MAX};
+use lab_core::system::files::write_whole;
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 

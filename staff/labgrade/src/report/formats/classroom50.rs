@@ -80,7 +80,7 @@ mod tests {
         assert!(!not_final["tests"].to_string().contains("count_2B"), "it was not judged");
         assert_eq!(not_final["tests"][0]["passed"], false);
         assert_eq!((totals(&parsed(&results)), &parsed(&results)["classroom"]), ([2, 8], &json!("ds")));
-        results.scoring = lab::grading::scoring::Scoring::ByRule;
+        results.scoring = lab_core::grading::scoring::Scoring::ByRule;
         results.adjustments = vec![Adjustment { points: -0.25, reason: "style".into() }];
         let value = parsed(&results);
         let adjustments = value["tests"].as_array().unwrap().last().unwrap();

@@ -175,7 +175,7 @@ mod tests {
     /// Regression test: if all tests passed, some formats left out the notes, and none had the warnings.
     #[test]
     fn notes_and_warnings_of_a_submission_with_full_marks_are_in_every_format() {
-        use lab::outcome::warnings::{CountedWarning, RelaxedCheck, WarningKind, Warnings};
+        use lab_core::outcome::warnings::{CountedWarning, RelaxedCheck, WarningKind, Warnings};
         let mut results = Results { state: GradeState::Graded, ..example() };
         results.tests.truncate(1);
         let warning = |kind, text: &str| CountedWarning { kind, text: text.into(), runs: 30, seed: 1 };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lab::grading::rounding::{apportioned, rounded};
+use lab_core::grading::rounding::{apportioned, rounded};
 
 use crate::intake::policy::Visibility;
 use crate::record::sum::{Sum, TermKind};

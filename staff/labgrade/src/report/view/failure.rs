@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use lab::starter::student_files::is_student_file;
+use lab_core::starter::student_files::is_student_file;
 use suite_protocol::rules::{self, Rule};
 
 use crate::runs::results::ViolationLocation;

@@ -12,9 +12,9 @@ mod shown_tests;
 #[cfg(test)]
 mod tests;
 
-use lab::course::labs::Lab;
-use lab::grading::rounding::{apportioned, rounded, total};
-use lab::grading::scoring::Scoring;
+use lab_core::course::labs::Lab;
+use lab_core::grading::rounding::{apportioned, rounded, total};
+use lab_core::grading::scoring::Scoring;
 
 use crate::intake::policy::Visibility;
 use crate::record::sum::{Sum, Term, TermKind};

@@ -1,7 +1,7 @@
 //! [`ReportRow`]: a line in the table of a student's grade.
 
-use lab::course::labs::Lab;
-use lab::grading::rounding::rounded;
+use lab_core::course::labs::Lab;
+use lab_core::grading::rounding::rounded;
 
 use super::failure::ShownFailure;
 use crate::intake::policy::Visibility;

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use lab::engine::workspace::unique_name;
-use lab::grading::rounding::rounded;
-use lab::grading::scoring::{Deduction, Scoring, UNTESTED};
-use lab::outcome::violation_summary::{ViolationSummary, replay_command};
-use lab::outcome::warnings::{CountedWarning, WarningKind};
-use lab::system::files::fingerprint;
+use lab_core::engine::workspace::unique_name;
+use lab_core::grading::rounding::rounded;
+use lab_core::grading::scoring::{Deduction, Scoring, UNTESTED};
+use lab_core::outcome::violation_summary::{ViolationSummary, replay_command};
+use lab_core::outcome::warnings::{CountedWarning, WarningKind};
+use lab_core::system::files::fingerprint;
 use suite_protocol::Platform;
 use suite_protocol::page::{FailedTest, fit_together, with_counterexample, with_log};
 use suite_protocol::rules;

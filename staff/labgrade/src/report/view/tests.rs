@@ -1,6 +1,6 @@
 //! Tests of what a student's view shows. `tests/grade/scoring.rs` searches the outputs of a whole grading for secrets.
 
-use lab::grading::scoring::{Deduction, DeductionPolicy};
+use lab_core::grading::scoring::{Deduction, DeductionPolicy};
 use serde_json::json;
 
 use super::*;

@@ -5,14 +5,14 @@ mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lab::course::labs::Lab;
-use lab::engine::workspace::short_name;
-use lab::grading::cap::Cap;
-pub(crate) use lab::grading::policy::points_text as number;
-pub(crate) use lab::grading::rounding::total;
-use lab::grading::scoring::{Deduction, DeductionPolicy, Scoring};
-use lab::outcome::violation_summary::ViolationSummary;
-use lab::outcome::warnings::{RelaxedCheck, Warnings};
+use lab_core::course::labs::Lab;
+use lab_core::engine::workspace::short_name;
+use lab_core::grading::cap::Cap;
+pub(crate) use lab_core::grading::policy::points_text as number;
+pub(crate) use lab_core::grading::rounding::total;
+use lab_core::grading::scoring::{Deduction, DeductionPolicy, Scoring};
+use lab_core::outcome::violation_summary::ViolationSummary;
+use lab_core::outcome::warnings::{RelaxedCheck, Warnings};
 use serde::{Deserialize, Serialize};
 use suite_protocol::rules;
 

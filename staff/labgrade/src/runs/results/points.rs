@@ -1,8 +1,8 @@
 //! The points of a submission: those of its tests, less the deductions for broken rules and the caps.
 
-use lab::course::labs::Lab;
-use lab::grading::score_sheet::lab_points;
-use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
+use lab_core::course::labs::Lab;
+use lab_core::grading::score_sheet::lab_points;
+use lab_core::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
 
 use super::{GradeState, GradedTest, Results, TestStatus, total};
 use crate::intake::policy::Policy;

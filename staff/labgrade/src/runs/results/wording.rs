@@ -1,6 +1,6 @@
 //! Results in words.
 
-use lab::grading::cap::Cap;
+use lab_core::grading::cap::Cap;
 
 use super::{GradedTest, Results, TestStatus};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use lab::grading::forbidden_code::ForbiddenCode;
-use lab::starter::tokio;
+use lab_core::grading::forbidden_code::ForbiddenCode;
+use lab_core::starter::tokio;
 
 use super::{GradingSession, Watch};
 use crate::intake::course;

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Instant;
 
-use lab::system::files::digest;
+use lab_core::system::files::digest;
 
 use super::builds::Builds;
 use super::{GradingSession, Watch, tree_parts};

@@ -10,10 +10,10 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use lab::course::labs::{Lab, Package};
-use lab::course::test_names::is_advice;
-use lab::starter::tokio;
-use lab::system::files::digest;
+use lab_core::course::labs::{Lab, Package};
+use lab_core::course::test_names::is_advice;
+use lab_core::starter::tokio;
+use lab_core::system::files::digest;
 
 use super::policy_check::Checked;
 use super::results::{GradedTest, Results};
@@ -114,7 +114,7 @@ impl GradingSession {
         };
         session.tests = session.prepared(&work.join("prepared.json"))?;
         session.builder.limit = limit;
-        let newer = lab::course::compiler::note_if_newer(&session.builder.compiler);
+        let newer = lab_core::course::compiler::note_if_newer(&session.builder.compiler);
         newer.iter().for_each(|note| eprintln!("note: {note}"));
         let self_tests = SelfTests::run(&work, packages(&session.policy), strength);
         session.self_tests = self_tests.require(session.policy.allow_missed_races)?;

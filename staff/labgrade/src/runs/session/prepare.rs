@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 use std::time::Instant;
 
-use lab::course::labs::{Lab, Package};
-use lab::engine::workspace::short_name;
+use lab_core::course::labs::{Lab, Package};
+use lab_core::engine::workspace::short_name;
 use suite_protocol::play;
 
 use super::GradingSession;

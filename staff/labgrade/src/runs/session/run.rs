@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use lab::engine::protocol::Instructions;
-use lab::engine::suite::UNRECORDED;
+use lab_core::engine::protocol::Instructions;
+use lab_core::engine::suite::UNRECORDED;
 use suite_protocol::limits::WRITTEN_MAX;
 
 use super::GradingSession;

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fs_err as fs;
-pub use lab::system::files::fingerprint;
+pub use lab_core::system::files::fingerprint;
 use walkdir::WalkDir;
 
 pub use scratch::Scratch;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use lab::starter::{Files, Release};
+use lab_core::starter::{Files, Release};
 use toml::{Table, Value, toml};
 
 use super::{COMMAND, PACKAGE, text};
@@ -106,7 +106,7 @@ impl Crates {
     fn package(&self, package: &Files, repository: Option<&str>) -> io::Result<Table> {
         let own = table_at(&read(package, &format!("{COMMAND}/Cargo.toml"))?, &["package"]);
         let mut table = self.inherit(own, "package")?;
-        let release = lab::version::name(package.get(lab::version::FILE)).unwrap_or_default();
+        let release = lab_core::version::name(package.get(lab_core::version::FILE)).unwrap_or_default();
         table.extend(toml! {
             version = (version(&release)?)
             // A course's crate has its own tests and address. The name in the public registry is not for that.
@@ -154,7 +154,7 @@ fn version(release: &str) -> io::Result<String> {
         Ok([year, month, count]) => Ok(format!("{year}.{month}.{count}")),
         _ => Err(io::Error::other(format!(
             "{} has {release:?}, but a crate needs a name such as 2027.01 or 2027.01.2",
-            lab::version::FILE
+            lab_core::version::FILE
         ))),
     }
 }

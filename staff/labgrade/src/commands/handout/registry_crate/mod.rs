@@ -8,7 +8,7 @@
 //! | in the crate | holds |
 //! |---|---|
 //! | `package/` | the package, and the folders `merged` |
-//! | `tables/` | what `lab/build.rs` generates in a workspace |
+//! | `tables/` | what `lab/core/build.rs` generates in a workspace |
 //! | `build.rs` | copies those tables to where the sources expect them |
 
 mod manifest;
@@ -16,7 +16,7 @@ mod paths;
 
 use std::io;
 
-use lab::starter::Files;
+use lab_core::starter::Files;
 
 use manifest::Crates;
 
