@@ -110,8 +110,9 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with_all = ["correct", "sample"])]
     pub(super) check: bool,
     /// Try only this number of the solution's safety mutants, and of the correct solutions only the reference
-    /// solution
-    #[arg(long, value_name = "N", conflicts_with = "correct")]
+    /// solution. A mutant begins with the test that killed it in the kill matrix, and stops at its first failure
+    #[arg(long, value_name = "N")]
+    #[arg(conflicts_with_all = ["correct", "markdown", "above", "turns", "others", "every_test"])]
     pub(super) sample: Option<usize>,
     /// The seed for the choice of the sample
     #[arg(long, value_name = "SEED", default_value_t = 0)]
@@ -145,6 +146,11 @@ impl Args {
     /// Whether the filter admits this name.
     pub(super) fn asks_for(&self, name: &str) -> bool {
         self.filter.is_empty() || self.filter.iter().any(|part| name.contains(part))
+    }
+
+    /// Whether a mutant only has to be killed, so that no other test needs to run after its first failure.
+    pub(super) fn stops_at_first_kill(&self) -> bool {
+        self.pairs || self.sample.is_some()
     }
 
     /// Whether `--lab` admits this lab.

@@ -7,7 +7,7 @@
 //! | [`bench`](mod@bench), [`trusted_build`] | build it in a scratch copy |
 //! | [`trial`] | runs the suites on it |
 //! | [`store`], [`sources`] | keep each result until its sources change |
-//! | [`matrix`], [`table`], [`exercised`] | the kill matrix, which is the default |
+//! | [`matrix`], [`table`], [`exercised`], [`killers`] | the kill matrix, which is the default |
 //! | [`margins`], [`pairs`], [`generated`] | the surveys, each with an option of its name |
 
 mod args;
@@ -17,6 +17,7 @@ mod combiner;
 mod exercised;
 mod generated;
 mod habit;
+mod killers;
 mod margins;
 mod matrix;
 mod pairs;
@@ -43,6 +44,7 @@ use args::Args;
 use bench::Bench;
 use catalogue::{Catalogue, Mutant, SolutionKind};
 use combiner::Combiner;
+use killers::Killers;
 use planting::Forms;
 use solution::{REFERENCE, Solution};
 use table::{Line, Table};
@@ -87,8 +89,14 @@ fn run(args: &Args) -> io::Result<ExitCode> {
         let habits = combiner.single_habits()?.into_iter();
         catalogue.variants.extend(habits.filter(|habit| args.asks_for(&habit.name)));
     }
-    let mutants = catalogue.mutants.into_iter();
-    let mutants = mutants.map(|mutant| Solution::mutant(mutant, &bench.reference, &variants));
+    let killers = args.sample.map(|_| Killers::read(&bench.root)).transpose()?;
+    let mutants = catalogue.mutants.into_iter().map(|mutant| {
+        let solution = Solution::mutant(mutant, &bench.reference, &variants);
+        match &killers {
+            Some(killers) => solution.only_in_own_lab(killers),
+            None => solution,
+        }
+    });
     let solutions: Vec<Solution> =
         mutants.chain(catalogue.variants.into_iter().map(Solution::correct)).collect();
     if solutions.is_empty() {

@@ -19,7 +19,7 @@ use super::sources::Sources;
 use super::store::{self, Stored};
 use super::table::{Line, extent};
 use super::trial::correct::{CorrectTrial, FalsePositive, try_correct};
-use super::trial::mutant::{MutantTrial, SeedBudget, try_mutant, try_pair};
+use super::trial::mutant::{MutantTrial, SeedBudget, try_mutant, try_until_killed};
 use super::trial::{Done, Measurement, Runnable};
 
 /// The version of the JSON format. It increases when a field changes its meaning or is removed, but not when
@@ -140,8 +140,8 @@ impl Bench<'_> {
     ) -> io::Result<Measurement> {
         if let Some(mutant) = &solution.mutant {
             let budget = self.budget_of(mutant);
-            let trial = match self.args.pairs {
-                true => try_pair(runnable, solution.labs[0], &solution.killers, budget)?,
+            let trial = match self.args.stops_at_first_kill() {
+                true => try_until_killed(runnable, solution.labs[0], &solution.killers, budget)?,
                 false => try_mutant(runnable, &solution.labs, budget)?,
             };
             return Ok(Measurement::Mutant(Done { done: MutantTrial { build_s, ..trial } }));
@@ -172,11 +172,10 @@ impl Bench<'_> {
     /// seeds, and survivors cost the most time.
     pub(super) fn budget(&self, kind: SolutionKind) -> SeedBudget {
         let Args { first_seed, above, every_test, turns, .. } = *self.args;
-        if self.args.pairs {
-            let seeds = self.args.seeds.unwrap_or(GRADE_SEEDS);
+        let seeds = self.args.seeds.unwrap_or(if self.args.pairs { GRADE_SEEDS } else { 100 });
+        if self.args.stops_at_first_kill() {
             return SeedBudget { first_seed, seeds, listed: 0, above: 0, every_test: false, turns: 0 };
         }
-        let seeds = self.args.seeds.unwrap_or(100);
         let seeds = if kind == SolutionKind::Safety { seeds } else { seeds.min(self.args.others) };
         // Skip this if one rule is already switched off for all mutants.
         let turns = if self.args.without.is_some() { 0 } else { turns };

@@ -7,6 +7,7 @@ use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::Variant;
 
 use super::catalogue::Mutant;
+use super::killers::Killers;
 use super::planting::Planted;
 
 /// The name of the reference solution in the list of correct solutions.
@@ -23,7 +24,7 @@ pub(super) struct Solution {
     pub(super) differs_in: String,
     /// The mutant, or `None` if the solution is correct.
     pub(super) mutant: Option<Mutant>,
-    /// For a pair, the short names of the tests that kill its mutant elsewhere. They run first.
+    /// In a pair or a sample, the short names of the tests that are known to kill the mutant. They run first.
     pub(super) killers: BTreeSet<String>,
 }
 
@@ -37,6 +38,11 @@ impl Solution {
     pub(super) fn mutant(mutant: Mutant, reference: &Tree, variants: &[Variant]) -> Solution {
         let solution = Solution::unlisted(&mutant.id, mutant.tree(reference, variants), &mutant.labs);
         Solution { mutant: Some(mutant), ..solution }
+    }
+
+    /// Limits a mutant of the reference solution to its own lab, in which its known killer runs first.
+    pub(super) fn only_in_own_lab(self, killers: &Killers) -> Solution {
+        Solution { labs: vec![self.labs[0]], killers: killers.in_reference(&self.name), ..self }
     }
 
     /// A mutant in a combination of variants and habits. It runs only in its own lab.

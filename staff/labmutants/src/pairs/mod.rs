@@ -4,7 +4,6 @@
 //! matrix names. Therefore we run these first killers on each correct solution, and plant a mutant wherever its first
 //! killer lapses. That covers the mutants that only one or two tests kill, without a count of the killers.
 
-mod killers;
 mod listed;
 mod report;
 mod selection;
@@ -20,11 +19,11 @@ use super::args::Args;
 use super::bench::Bench;
 use super::catalogue::{Catalogue, SolutionKind};
 use super::combiner::Combiner;
+use super::killers::Killers;
 use super::margins::lapses::{Lapses, Request};
 use super::planting::Forms;
 use super::solution::Solution;
 use crate::variants;
-use killers::Killers;
 use report::{Origin, Outcome, Report, Row};
 use selection::Selection;
 

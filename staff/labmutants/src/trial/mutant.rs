@@ -164,7 +164,7 @@ pub(crate) fn try_mutant(on: &impl RunTests, labs: &[Lab], budget: SeedBudget) -
 }
 
 /// Runs the suite of `lab` until the first failure. The tests with the short names in `killers` come first.
-pub(crate) fn try_pair(
+pub(crate) fn try_until_killed(
     on: &impl RunTests,
     lab: Lab,
     killers: &BTreeSet<String>,

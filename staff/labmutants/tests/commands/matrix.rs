@@ -217,3 +217,22 @@ fn errors_in_arguments_and_headers_are_named() {
     put(root, "staff/mutants/6-typo.patch", &mutant("saftey", "false"));
     refused(&["late"], "staff/mutants/6-typo.patch:6: \"saftey\" is not a kind");
 }
+
+#[test]
+fn a_sample_begins_with_the_known_killer_and_stops_at_its_failure() {
+    let place = tempfile::tempdir().unwrap();
+    let root = place.path();
+    workspace(root, &[("raft", SOURCE, &["lab::first_2A", "lab::second_2A"])]);
+    put(root, "staff/mutants/1-never.patch", &mutant("safety", "false"));
+    run(root, 0, &["--control", "0", "--markdown", "docs/kill-matrix.md"]);
+    let matrix = file(root, "docs/kill-matrix.csv");
+    put(root, "docs/kill-matrix.csv", &matrix.replace("first_2A", "second_2A"));
+
+    run(root, 0, &["--sample", "9", "--control", "0"]);
+    let json: serde_json::Value = serde_json::from_str(&file(root, "target/mutants/matrix.json")).unwrap();
+    let kills = json["mutants"][0]["result"]["done"]["labs"][0]["kills"].as_array().unwrap();
+    assert_eq!(Vec::from_iter(kills.iter().map(|kill| &kill["test"])), ["lab::second_2A"]);
+
+    put(root, "staff/mutants/2-harmless.patch", &mutant("safety", "_seed < 1_000"));
+    assert_says(&run(root, 1, &["--sample", "9", "--control", "0"]), &["SURVIVED  2-harmless"]);
+}

@@ -36,6 +36,12 @@ impl Killers {
         self.kills(mutant, solution).map(|line| line.test.clone()).collect()
     }
 
+    /// The short name of the test that finds a mutant of the reference solution first, also if it only warns.
+    pub(super) fn in_reference(&self, mutant: &str) -> BTreeSet<String> {
+        let lines = self.0.get(mutant).into_iter().flatten();
+        lines.filter(|line| line.name == mutant).map(|line| line.test.clone()).collect()
+    }
+
     /// Whether no other test kills the mutant in one of these solutions.
     pub(super) fn is_only(&self, test: &str, mutant: Forms<'_>, solution: &Variant) -> bool {
         self.kills(mutant, solution).any(|line| line.test == test && line.has_one_killer())
