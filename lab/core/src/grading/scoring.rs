@@ -3,7 +3,7 @@
 //! tests.
 //!
 //! The deduction is for each test, because a failure that ends a run early can hide a broken rule. The repair then
-//! reveals the rule only in a test that had no points. `docs/staff/scoring.md` has the calibration.
+//! reveals the rule only in a test that had no points. `docs/staff/quality.md` has the calibration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
