@@ -21,10 +21,8 @@ pub const LAST_COUNTEREXAMPLE: &str = "last-story.txt";
 
 /// The labs of Raft whose failures have counterexamples, from the first to the last.
 pub const LABS: [&str; 4] = ["2A", "2B", "2C", "2D"];
-/// The notice before a search, which may take a minute on a busy machine.
-pub const SEARCHING: &str = "searching for a counterexample: a few moves that show this failure";
-/// The notice after a search without a result.
-pub const NONE_FOUND: &str = "no counterexample was found";
+/// What a terminal shows during a search, which may take a minute on a busy machine.
+pub const SEARCHING: &str = "searching for a counterexample";
 /// The command that opens the last counterexample that was shown.
 pub const PLAY_LAST: &str = "cargo lab play --counterexample";
 

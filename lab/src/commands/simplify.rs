@@ -126,7 +126,10 @@ fn tell(
         return Ok(None);
     }
     let recorded = search(selection, test, seed, walks).make_with_notice()?;
-    let Some(counterexample) = recorded.counterexample else { return Ok(None) };
+    let Some(counterexample) = recorded.counterexample else {
+        println!("no counterexample was found");
+        return Ok(None);
+    };
     let text = Counterexample::text_in(&counterexample.file);
     print!("\n---- {} with seed {} ----\n{text}", selection.name_of(test), seed.number);
     println!("  play    cargo lab play {}", shown(&counterexample.path));

@@ -79,14 +79,8 @@ fn a_failure_has_one_line_of_progress_one_report_and_one_command() {
     // The second seed may end first.
     assert_eq!(said.matches("seed 3: waited").count(), 1, "{said}");
     assert_eq!(said.matches("cargo lab ").count(), 1, "{said}");
-    assert_says(
-        &said,
-        &[
-            "searching for a counterexample",
-            "no counterexample was found",
-            "\nnext: cargo lab replay a_2A 3@",
-        ],
-    );
+    assert_says(&said, &["\nnext: cargo lab replay a_2A 3@"]);
+    assert!(!said.contains("counterexample"), "only a terminal shows the search: {said}");
 }
 
 #[test]

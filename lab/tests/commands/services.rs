@@ -5,7 +5,6 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use lab_core::stand_in::{put, suite};
-use suite_protocol::counterexample::SEARCHING;
 use suite_protocol::play::TEST;
 
 use crate::{assert_says, command, lab_with, output, tree};
@@ -111,7 +110,7 @@ fn what_a_service_cannot_do_is_refused_with_the_reason() {
         );
     }
     assert_says(&output(root, "simplify c_3A 1 --save twice", 2), &["lab 3A has none"]);
-    assert!(!output(root, "run 3A --first-seed 1", 1).contains(SEARCHING));
+    assert!(!output(root, "run 3A --first-seed 1", 1).contains("counterexample"));
 }
 
 #[test]
@@ -119,17 +118,17 @@ fn each_command_shows_the_failure_before_it_searches() {
     let place = tree_with_service();
     let root = place.path();
     for (line, search, result) in [
-        ("run 3A --first-seed 1", SEARCHING, "next: cargo lab play --counterexample"),
-        ("stress 3A --seeds 2", SEARCHING, "next: cargo lab play --counterexample"),
+        ("run 3A --first-seed 1", "---- ", "next: cargo lab play --counterexample"),
+        ("stress 3A --seeds 2", "---- ", "next: cargo lab play --counterexample"),
         ("watch 3A --once", "in 1 move:", "timeline "),
-        ("simplify c_3A 1 --save twice", SEARCHING, "Saved as kvraft/scenarios/twice.txt"),
+        ("simplify c_3A 1 --save twice", "---- ", "Saved as kvraft/scenarios/twice.txt"),
     ] {
         let said = screen(root, line, "");
         let (before, after) = said.split_once(search).expect(&said);
         assert!(before.contains("x is there twice") && after.contains(result), "{line}: {said}");
     }
     let said = screen(root, "simplify c_3A 2", "");
-    assert!(said.contains("nothing to simplify") && !said.contains(SEARCHING), "{said}");
+    assert!(said.contains("nothing to simplify") && !said.contains("counterexample"), "{said}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The user's terminal.
 
 use std::collections::BTreeSet;
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 use std::sync::{Mutex, Once, PoisonError};
 use std::{env, thread};
 
@@ -9,6 +9,22 @@ use std::{env, thread};
 pub fn show(line: &str) {
     // An error cannot be reported anywhere.
     let _ = writeln!(std::io::stderr(), "{line}");
+}
+
+/// Shows a short `notice` on a terminal while `work` runs, and then erases it. A pipe or a file gets nothing.
+pub fn show_during<T>(notice: &str, work: impl FnOnce() -> T) -> T {
+    let mut out = std::io::stderr();
+    if out.is_terminal() { write_during(&mut out, notice, work) } else { work() }
+}
+
+fn write_during<T>(out: &mut impl Write, notice: &str, work: impl FnOnce() -> T) -> T {
+    // An error cannot be reported anywhere.
+    let _ = write!(out, "{notice}");
+    let result = work();
+    // The line may begin with a test's name, which must stay. Unlike an escape sequence, this works on any terminal.
+    let [back, blank] = ["\x08", " "].map(|sign| sign.repeat(notice.chars().count()));
+    let _ = write!(out, "{back}{blank}{back}");
+    result
 }
 
 /// Whether the test harness keeps the output of a test until the end, as it does by default.
@@ -83,4 +99,16 @@ pub fn terminal_width() -> Option<usize> {
 #[cfg(not(target_os = "linux"))]
 pub fn terminal_width() -> Option<usize> {
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_notice_leaves_its_line_as_it_was() {
+        let mut out = Vec::new();
+        assert_eq!(write_during(&mut out, "ab", || 7), 7);
+        assert_eq!(out, b"ab\x08\x08  \x08\x08");
+    }
 }

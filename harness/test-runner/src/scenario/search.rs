@@ -4,7 +4,7 @@
 //! All limits are amounts of work, and all seeds are fixed. So the same code and the same failure give the same
 //! counterexample.
 
-use labsim::process::terminal::show;
+use labsim::process::terminal::{show, show_during};
 use suite_protocol::counterexample::{self, Chronicle, Counterexample, Fault, USUAL_WALKS};
 use test_cluster::order::order;
 
@@ -109,24 +109,21 @@ pub fn search<W: Walks>(test: &str, walks: &W) -> Searched {
     if budget == 0 {
         return Searched::Skipped;
     }
-    // A program prints these notices itself.
-    let notify = |notice: &str| {
-        if !is_for_program {
-            show(notice);
-        }
-    };
+    let search =
+        || match search_within(walks, budget, &mut Trials::new(&Trial::run, W::EFFORT.switches_per_run)) {
+            Some(found) => Searched::Found(Box::new(found)),
+            None => Searched::InVain,
+        };
+    // A program shows its progress itself.
+    if is_for_program {
+        return search();
+    }
     // A test that has left its report to the end has been announced.
     if !has_failure() {
         let headline = walks.target().summary.headline.lines().next().unwrap_or_default();
-        notify(&format!("{} FAILED: {headline}", test.rsplit("::").next().unwrap_or(test)));
+        show(&format!("{} FAILED: {headline}", test.rsplit("::").next().unwrap_or(test)));
     }
-    notify(counterexample::SEARCHING);
-    let Some(found) = search_within(walks, budget, &mut Trials::new(&Trial::run, W::EFFORT.switches_per_run))
-    else {
-        notify(counterexample::NONE_FOUND);
-        return Searched::InVain;
-    };
-    Searched::Found(Box::new(found))
+    show_during(counterexample::SEARCHING, search)
 }
 
 /// Makes walks for this budget. A walk that takes more work counts several times. Shrinking has a budget of its own.
@@ -182,18 +179,15 @@ fn counterexample(target: &FailedRun, Candidate { examined, is_reliable }: Candi
     let Examined { scenario, moves, servers, run, is_same } = examined;
     let servers = servers.map(|servers| format!(" with {servers} servers")).unwrap_or_default();
     let likeness = if is_same { likeness(target, &run) } else { "also found, another failure" };
-    let heading = format!(
-        "{likeness} in {}{servers}{}:",
-        count(moves, "move"),
-        if is_reliable { "" } else { UNRELIABLE }
-    );
+    let title = format!("{likeness} in {}{servers}", count(moves, "move"));
+    let heading = format!("{title}{}:", if is_reliable { "" } else { UNRELIABLE });
     let FailedRun {
         fault: Fault { headline, diagnosis, .. },
         chronicle: Chronicle { told, brief, .. },
         log,
         ..
     } = run;
-    let moves = [vec![heading.clone()], brief.unwrap_or_else(|| told.clone())].concat();
+    let moves = [vec![format!("{title}:")], brief.unwrap_or_else(|| told.clone())].concat();
     let failure = diagnosis.statement.is_none().then_some(headline);
     let lines = [heading].into_iter().chain(told).chain(failure).chain(diagnosis.below_moves());
     Counterexample { is_same, text: lines.map(|line| line + "\n").collect(), scenario, moves, diagnosis, log }

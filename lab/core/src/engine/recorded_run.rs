@@ -1,5 +1,6 @@
 //! Repeats one run with everything recorded: its report, its event log, and its timeline page.
 
+use std::cell::RefCell;
 use std::fs;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
@@ -16,7 +17,7 @@ use crate::outcome::locations::{Located, LogLine};
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::verdict::TestVerdict;
 use crate::system::files::write_whole;
-use crate::terminal::progress_display::WAITING;
+use crate::terminal::progress_display::{Board, WAITING};
 
 /// The user's `LAB_` variables that also apply to the recorded run.
 pub const KEPT: [&str; 7] =
@@ -89,16 +90,14 @@ impl Recording<'_> {
     }
 
     /// Like [`make`](Recording::make), but prints a message on standard error if the run has to wait for
-    /// other test runs, or searches for a counterexample.
+    /// other test runs. A terminal also shows the search for a counterexample, for as long as it lasts.
     pub fn make_with_notice(&self) -> io::Result<Recorded> {
-        if self.searches() {
-            eprintln!("{}", counterexample::SEARCHING);
+        if !self.searches() {
+            return self.make_with(|| eprintln!("{WAITING}"));
         }
-        let recorded = self.make_with(|| eprintln!("{WAITING}"))?;
-        if self.searches() && recorded.counterexample.is_none() {
-            eprintln!("{}", counterexample::NONE_FOUND);
-        }
-        Ok(recorded)
+        let board = RefCell::new(Board::new());
+        board.borrow_mut().whole(|| counterexample::SEARCHING.to_owned());
+        self.make_with(|| board.borrow_mut().wait())
     }
 
     /// Makes the run without any recording or search, which is the quickest way to its result.

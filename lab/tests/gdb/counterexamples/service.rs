@@ -54,7 +54,7 @@ fn a_counterexample_of_a_service_is_saved_and_fails_until_the_repair() {
     let moves = typed.join("\n") + "\nsave lost-reply\n";
 
     edit(&tree, RIGHT, WRONG);
-    let failure = ["FAILED", "searching for a counterexample", "next: cargo lab play --counterexample"];
+    let failure = ["FAILED", "next: cargo lab play --counterexample"];
     assert_ends(&format!("run {TEST} --first-seed 1 --seeds 1"), "", 1, &failure);
     assert_ends("play --counterexample", "", 1, &["A second copy of a request in the log has no effect"]);
     assert_ends(
