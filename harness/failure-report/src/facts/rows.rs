@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use labrpc::CallId;
+use test_cluster::events::Number;
 use test_cluster::text::seconds;
 
 use super::history::Moment;
@@ -44,11 +45,13 @@ pub(crate) struct Row {
     pub(crate) calls: Option<(CallId, usize)>,
     /// The name on the network of whoever has made those calls.
     pub(crate) caller: Option<String>,
+    /// The client's operation that has made the first of them.
+    pub(crate) operation: Option<Number>,
 }
 
 impl Row {
     pub(crate) fn new(moment: Moment, strand: Strand, text: String) -> Row {
-        Row { moment, last_at: moment.at, strand, text, calls: None, caller: None }
+        Row { moment, last_at: moment.at, strand, text, calls: None, caller: None, operation: None }
     }
 
     /// Whether even the shortest form of a report has this row.

@@ -132,16 +132,20 @@ impl Trail {
         self.rows.iter_mut().filter(is_it).for_each(|row| row.strand = Strand::Suspected);
     }
 
-    /// Keeps only the rows that show the failure, and the last other calls of their callers.
+    /// Keeps only the rows that show the failure, and the last other calls of their callers. An operation keeps all
+    /// its attempts, because the reply to a retry may follow from the first attempt.
     pub(crate) fn keep_witness(&mut self) {
         let is_witness = |row: &Row| row.strand == Strand::Suspected;
         let caller = |row: &Row| row.caller.clone();
         let callers = Vec::from_iter(self.rows.iter().filter(|row| is_witness(row)).filter_map(caller));
         let is_theirs =
             |row: &&Row| !is_witness(row) && caller(row).is_some_and(|its| callers.contains(&its));
-        let last = self.rows.iter().rev().filter(is_theirs).take(OWN_CALLS);
-        let last = Vec::from_iter(last.map(|row| row.moment.number));
-        self.rows.retain(|row| is_witness(row) || row.calls.is_some() && last.contains(&row.moment.number));
+        let last = Vec::from_iter(self.rows.iter().rev().filter(is_theirs).take(OWN_CALLS).cloned());
+        let belongs_to = |row: &Row, kept: &Row| match row.operation {
+            Some(_) => row.operation == kept.operation,
+            None => row.calls.is_some() && row.moment.number == kept.moment.number,
+        };
+        self.rows.retain(|row| is_witness(row) || last.iter().any(|kept| belongs_to(row, kept)));
     }
 
     /// The rows that matter most, oldest first: up to `most` that show the failure, and nearly as many others.
@@ -355,6 +359,7 @@ impl<'a> Fold<'a> {
             text,
             calls: Some((first.call(), *times)),
             caller: Some(first.caller()),
+            operation: first.operation,
         }
     }
 }
@@ -415,6 +420,23 @@ mod tests {
             full.contains("clerk D -> server 0  ") && full.contains(r#""k", "x") -> WrongLeader"#),
             "{full}"
         );
+    }
+
+    #[test]
+    fn a_retry_is_shown_with_its_first_attempt_and_without_other_clerks() {
+        let script = Script::of(
+            "service\nservers 3\nclerk1: put k old\nclerk1>0\nclerk1<0 Done\nclerk1: returns\n\
+             clerk1: put k x\nclerk1>0\nclerk1<0 First\nclerk1>0 lost\nclerk1>0\nclerk1<0 Third\n\
+             clerk1>0\nclerk1<0 Fourth\nclerk1: returns\n\
+             clerk2: put k y\nclerk2>0\nclerk2<0 Done\nclerk2: returns\n\
+             clerk1: get k\nclerk1>0\nclerk1<0 Done y\nclerk1: returns y",
+        );
+        let failure = Failure::new(Violation::default(), script.events.last().unwrap().at);
+        let mut trail = Trail::of(&failure, &script.recorder).unwrap();
+        trail.keep_witness();
+        let short = trail.short_text();
+        assert!(short.contains("put(k, x) -> First") && short.contains("put(k, x) -> Fourth"), "{short}");
+        assert!(!short.contains("old") && !short.contains("clerk C"), "{short}");
     }
 
     fn short_text_of(script: &str) -> String {

@@ -58,6 +58,9 @@ pub(crate) struct LockClerk {
     refused: Mutex<Option<(String, (String, u64))>>,
     /// The key of its last put.
     last_key: Mutex<String>,
+    /// Whether the lock got `Maybe` for its last put, and whether the test chose that. No message shows either.
+    was_maybe: AtomicBool,
+    was_replaced: AtomicBool,
     had_maybe: Arc<AtomicBool>,
 }
 
@@ -100,6 +103,8 @@ impl Locks {
             writes: AtomicU64::new(0),
             refused: Mutex::default(),
             last_key: Mutex::default(),
+            was_maybe: AtomicBool::new(false),
+            was_replaced: AtomicBool::new(false),
             had_maybe: self.had_maybe.clone(),
         })
     }
@@ -154,7 +159,22 @@ impl Store for LockClerk {
             Err(versioned::PutError::TooLarge) => Err(PutError::TooLarge),
         };
         self.had_maybe.fetch_or(answer == Err(PutError::Maybe), Ordering::SeqCst);
+        self.was_maybe.store(answer == Err(PutError::Maybe), Ordering::SeqCst);
+        self.was_replaced.store(result != Err(versioned::PutError::Maybe), Ordering::SeqCst);
         answer
+    }
+}
+
+impl LockClerk {
+    /// A further line for a failure, if the lock got `Maybe` for its last put.
+    fn last_doubt(&self) -> &'static str {
+        match [&self.was_maybe, &self.was_replaced].map(|flag| flag.load(Ordering::SeqCst)) {
+            [false, _] => "",
+            [true, false] => "\nits last put returned `Maybe`",
+            [true, true] => {
+                "\nits last put returned `Maybe`, which this test gave it in place of the store's answer"
+            }
+        }
     }
 }
 
@@ -251,10 +271,11 @@ impl TestLock {
             }
             pending.overdue(&late, "it must return once no other clerk holds the lock")
         };
+        self.store.was_maybe.store(false, Ordering::SeqCst);
         let result = self.locks.watchdog.call(&rules::CLERKS_ANSWERED, overdue, || call(&mut self.lock));
         self.locks.cfg.check(result == expected, || {
             self.locks.cfg.suspect(&Suspect::Function(function));
-            format!("{what} returned {result:?}, expected {expected:?}")
+            format!("{what} returned {result:?}, expected {expected:?}{}", self.store.last_doubt())
         });
     }
 }
