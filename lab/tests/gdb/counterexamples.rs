@@ -136,16 +136,9 @@ fn both_commands_end_with_the_same_report_and_one_command() {
     let tested = cargo_test(&tree, &[], &[TEST, OTHER]);
     let (ran, _) = run(&tree, &mut lab(&["run", TEST, "--first-seed", "1", "--seeds", "1"]), "");
     let [of_test, of_run] = [&tested, &ran].map(|output| {
-        assert_says(
-            output,
-            &[
-                "searching for a counterexample",
-                " failed after ",
-                "\nnext: cargo lab play --counterexample\n",
-            ],
-        );
+        assert_says(output, &["\nafter ", "\nnext: cargo lab play --counterexample\n"]);
         assert!(output.matches("cargo lab ").count() == 1 && !output.contains("LAB_SEED"), "{output}");
-        output.split_once(" failed after ").unwrap().1.split_once("\nnext: ").unwrap().0
+        output.split_once("\nafter ").unwrap().1.split_once("\nnext: ").unwrap().0
     });
     assert_eq!(of_test, of_run);
     let (replayed, _) = run(&tree, &mut lab(&["replay", TEST, "1"]), "");
@@ -157,7 +150,7 @@ fn the_last_failure_is_known_without_its_files_or_a_counterexample() {
     let tree = tree();
     for test in [OTHER, TEST] {
         let tested = cargo_test(&tree, &["LAB_TIMELINE=never", "LAB_WALKS=1"], &[test]);
-        assert_says(&tested, &["searching for a counterexample", "no counterexample was found"]);
+        assert!(!tested.contains("counterexample"), "{tested}");
         assert_says(&run(&tree, &mut lab(&["explain"]), "").0, &[&format!("{test} 1 --print")]);
     }
 }

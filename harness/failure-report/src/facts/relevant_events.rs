@@ -131,13 +131,13 @@ pub(crate) fn rows_of(failure: &Failure, about: &About, events: &Events) -> Vec<
             Kind::Proof => Strand::Suspected,
             Kind::Snapshot => Strand::Origin,
             Kind::Crash | Kind::Start if [crash, restart].contains(&Some(number)) => Strand::Origin,
-            Kind::Leads(term) if servers.iter().any(|&it| reigns.contains(&(it, term))) => Strand::Origin,
+            Kind::Leads(term) if servers.iter().any(|&it| reigns.contains(&(it, term))) => Strand::Election,
             _ => Strand::Fault,
         };
         Row::new(Moment { number, at }, strand, text)
     };
     let rows = Vec::from_iter(beats.into_iter().map(row));
-    // Evidence and origins are always shown. The newest of the other events fill the rest.
+    // Evidence, origins and elections are always shown. The newest of the other events fill the rest.
     let mut turns = Vec::from_iter(rows.iter().map(|row| row.strand).filter(|it| *it != Strand::Fault));
     let most = turns.len().max(if about.answers.is_empty() { MAX_SHOWN } else { MAX_SHOWN_OF_CLIENTS });
     turns.resize(most, Strand::Fault);

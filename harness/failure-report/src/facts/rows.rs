@@ -15,8 +15,10 @@ use super::history::Moment;
 pub(crate) enum Strand {
     /// An event that shows the failure, or a call of an operation that it is about.
     Suspected,
-    /// The election, the last crash or restart, or one of the last snapshots of a server that the failure is about.
+    /// The last crash or restart, or one of the last snapshots of a server that the failure is about.
     Origin,
+    /// The election of a leader that the failure is about.
+    Election,
     /// One of several calls from equal activities, such as two reports of one task.
     Redone,
     /// A request that came late or twice, or whose reply was late or lost.

@@ -1,6 +1,6 @@
 //! [`InspectAdvice`]: tells a student whose variables are missing or ignored why, and what to write.
 //!
-//! Only the variables lead to the exact line, so this stands at the top of every form of a report.
+//! Only the variables lead to the exact line, so a first screen without a location gives the reason.
 
 use test_cluster::oracles::rules;
 use test_cluster::rule::Rule;
@@ -47,6 +47,8 @@ pub(crate) struct InspectAdvice {
     pub(crate) reason: String,
     /// The lines of `inspect` to add or to check.
     pub(crate) lines: Vec<&'static str>,
+    /// The reason without the remedy, as a sentence for a first screen.
+    pub(crate) brief: String,
     /// The reason and the remedy, as one paragraph.
     pub(crate) text: String,
 }
@@ -58,7 +60,7 @@ impl InspectAdvice {
         let text = format!(
             "{reason}. To get the exact line, copy it from \"Show your variables\" in docs/reports.md"
         );
-        InspectAdvice { kind: "absent", reason, lines: Vec::new(), text }
+        InspectAdvice { kind: "absent", brief: reason.clone(), reason, lines: Vec::new(), text }
     }
 
     /// For variables that the report does not use.
@@ -85,7 +87,13 @@ impl InspectAdvice {
                     .to_owned(),
             ),
         };
-        InspectAdvice { kind, reason: doubt.reason.clone(), lines, text: doubt.text() + &remedy }
+        InspectAdvice {
+            kind,
+            reason: doubt.reason.clone(),
+            lines,
+            brief: doubt.text(),
+            text: doubt.text() + &remedy,
+        }
     }
 
     /// For variables that are used, if those that are `left_out` may hide the first wrong action.
@@ -113,7 +121,7 @@ impl InspectAdvice {
             "{reason}. The report may find the exact line if you add {}, adapted to your fields and types",
             quoted(&lines)
         );
-        Some(InspectAdvice { kind: "left-out", reason, lines, text })
+        Some(InspectAdvice { kind: "left-out", brief: reason.clone(), reason, lines, text })
     }
 }
 

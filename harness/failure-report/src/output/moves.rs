@@ -1,6 +1,6 @@
 //! The moves of a service's scenario with their effects, for the report and the event log.
 
-use suite_protocol::narration::NarratedMove;
+use suite_protocol::narration::{Bilingual, NarratedMove};
 use suite_protocol::play::Beginning;
 use test_cluster::events::Events;
 
@@ -22,8 +22,8 @@ pub(super) fn narrate(record: &mut RunRecord<'_>, lead: Option<&Finding>) -> Opt
     let events = record.events().filter(|events| events.before().cast.is_some())?;
     let mut moves = record.narration.moves.clone();
     complete(&mut moves, events, lead);
-    record.chronicle.told = lines(&moves, &|_| true);
-    record.chronicle.brief = Some(lines(&moves, &|made| made.is_decisive));
+    record.chronicle.told = lines(&moves, &|position| moves[position].effects.clone());
+    record.chronicle.brief = Some(brief(&moves, lead));
     record.narration.moves = moves;
     Some(())
 }
@@ -49,28 +49,35 @@ fn complete(moves: &mut [NarratedMove], events: &Events, lead: Option<&Finding>)
     }
 }
 
-/// A line for each move, and below some of them their effects.
-fn lines(moves: &[NarratedMove], has_effects: &dyn Fn(&NarratedMove) -> bool) -> Vec<String> {
+/// The moves for a first screen, with the effects of the decisive one. A diagnosis tells what the servers did, so only
+/// the result that a new clerk would get is then left to say.
+fn brief(moves: &[NarratedMove], lead: Option<&Finding>) -> Vec<String> {
+    lines(moves, &|position| match &moves[position] {
+        made if !made.is_decisive => Vec::new(),
+        _ if lead.and_then(Finding::headline).is_some() => readings::changes(moves, position),
+        made => made.effects.clone(),
+    })
+}
+
+/// A line for each move, and below it the `effects` for its position.
+fn lines(moves: &[NarratedMove], effects: &dyn Fn(usize) -> Vec<Bilingual>) -> Vec<String> {
     let mut lines = Vec::new();
-    for made in moves {
+    for (position, made) in moves.iter().enumerate() {
         let mark = if made.is_decisive { "=>" } else { "" };
         lines.push(format!("  {mark:2}{:>3}  {}", made.number, made.sentence.english));
-        let effects = Vec::from_iter(
-            made.effects.iter().filter(|_| has_effects(made)).map(|effect| effect.english.as_str()),
-        );
-        lines.extend(joined(&effects).into_iter().map(|line| format!("{:INDENT$}  {line}", "")));
+        lines.extend(joined(&effects(position)).into_iter().map(|line| format!("{:INDENT$}  {line}", "")));
     }
     lines
 }
 
 /// Joins short sentences, so that a counterexample fits on a screen.
-fn joined(effects: &[&str]) -> Vec<String> {
+fn joined(effects: &[Bilingual]) -> Vec<String> {
     const WIDTH: usize = 100;
     let mut lines = Vec::<String>::new();
-    for effect in effects {
+    for Bilingual { english: effect, .. } in effects {
         match lines.last_mut().filter(|line| line.len() + effect.len() <= WIDTH) {
             Some(line) => *line += &format!("; {effect}"),
-            None => lines.push((*effect).to_owned()),
+            None => lines.push(effect.clone()),
         }
     }
     lines
@@ -79,14 +86,15 @@ fn joined(effects: &[&str]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use crate::script::{self, Script};
-    use suite_protocol::narration::{Bilingual, GroupAnswer, Reading};
+    use suite_protocol::narration::{GroupAnswer, Reading};
     use test_cluster::events::EventKind;
 
     use super::*;
     use crate::findings::lead_in;
 
     /// Each phase is a move. Its title may end with a new clerk's value for `k`: `= x`, `= x!` if that is impossible,
-    /// `= -` without an answer, or `= (-)` if none is due. The answer has the moves and the lead.
+    /// `= -` without an answer, or `= (-)` if none is due. The answer has the moves and the lead, or after `brief` the
+    /// moves of a first screen.
     fn narrated(script: &Script, question: &str) -> String {
         let mut moves = Vec::new();
         for event in &script.events {
@@ -104,8 +112,12 @@ mod tests {
         }
         let lead = lead_in(script, question, true);
         complete(&mut moves, &script.recorder, lead.as_ref());
+        if question.ends_with(" brief") {
+            return brief(&moves, lead.as_ref()).join("\n");
+        }
         let lead = lead.map(|lead| format!("{} ({})", lead.text, lead.name));
-        Vec::from_iter(lines(&moves, &|_| true).into_iter().chain(lead)).join("\n")
+        Vec::from_iter(lines(&moves, &|position| moves[position].effects.clone()).into_iter().chain(lead))
+            .join("\n")
     }
 
     #[test]

@@ -223,7 +223,7 @@ fn a_run_that_is_stopped_while_it_prints_keeps_its_event_log() {
         let failure =
             ran.log.lines().find(|line| line.starts_with(r#"{"kind":"failure","#)).expect("a failure");
         assert!(failure.contains(why), "{failure}");
-        let (_, report) = ran.output.split_once(" failed after ").expect("a report");
+        let (_, report) = ran.output.split_once("after ").expect("a report");
         let is_in_recorder =
             ["test-cluster/src", "failure-report/src"].iter().any(|file| report.contains(file));
         assert!(!is_in_recorder, "the thread must stop in the program's own code: {report}");

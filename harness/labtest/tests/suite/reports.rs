@@ -371,7 +371,7 @@ fn the_printed_report_fits_on_a_screen_and_keeps_the_cause() {
     let failed = Failed::new("bad_naps", &[("COLUMNS", "100")]);
     failed.says(&["thread `sleeper` of server 0 holds a lock that other threads need"]);
     let lines = |failed: &Failed| {
-        let report = failed.output.lines().skip_while(|line| !line.contains(" failed after "));
+        let report = failed.output.lines().skip_while(|line| !line.contains("after "));
         report.take_while(|line| !line.starts_with("the timeline, for a browser")).count()
     };
     assert!(lines(&failed) <= 24, "{}", failed.output);

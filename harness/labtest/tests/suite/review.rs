@@ -117,7 +117,7 @@ fn the_record_of_a_run_that_ended_early_names_the_cause() {
     let violation = violation.unwrap();
     let cause = "the test's process ended before the test: a thread called `process::exit(0)`";
     assert_eq!(violation.headline(), cause);
-    assert!(text.starts_with("exits failed after ") && text.contains(cause), "{text}");
+    assert!(text.contains("after 0.000 s:\n") && text.contains(cause), "{text}");
 }
 
 /// Regression test: warnings were only printed, so `cargo lab` and the grader never saw them.

@@ -166,7 +166,7 @@ fn a_failure_comes_back_with_the_command_it_ends_with() {
         return;
     }
     let (passed, report) = again("virtual_time::bad_race", &["--nocapture"], &[]);
-    assert!(!passed && report.contains("bad_race failed after 0."), "{report}");
+    assert!(!passed && report.contains("bad_race: FAILED with seed "), "{report}");
     let (_, command) = report.rsplit_once("LAB_SEED=").expect("a command");
     let (seed, command) = command.split_once(' ').expect("a seed");
     assert!(command.starts_with("cargo test -p labtest -- --exact virtual_time::bad_race\n"), "{command}");
@@ -174,7 +174,7 @@ fn a_failure_comes_back_with_the_command_it_ends_with() {
         let environment = [("LAB_SEED", seed), ("LAB_LOG", "trace"), ("RUST_BACKTRACE", backtrace)];
         let (_, replayed) = again("virtual_time::bad_race", &["--nocapture"], &environment);
         let head = |report: &str| -> Vec<String> {
-            let lines = report.lines().skip_while(|line| !line.starts_with("bad_race failed after"));
+            let lines = report.lines().skip_while(|line| !line.contains("after 0."));
             lines.take(3).map(str::to_string).collect()
         };
         assert_eq!(head(&replayed), head(&report));

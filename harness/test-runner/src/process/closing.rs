@@ -8,6 +8,7 @@ use std::io::Write as _;
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::{fs, io, mem};
 
+use labsim::process::summary;
 use labsim::process::terminal::{interrupts_line_of_test, show};
 use labsim::process::{NOT_JUDGED, at_exit};
 use suite_protocol::{FailureSummary, Notes};
@@ -184,15 +185,16 @@ fn show_reports(failures: Vec<FailedTest>) {
 fn text(kinds: &[FailureKind]) -> String {
     let FailureKind { example, tests, .. } = &kinds[0];
     let all_tests = kinds.iter().map(|kind| kind.tests).sum();
-    let heading = if all_tests == 1 {
-        format!("{}: FAILED with seed {}", example.test, example.seed)
+    let overview = if all_tests == 1 {
+        String::new()
     } else {
         let (all_tests, all_kinds) = (counted(all_tests, "test"), counted(kinds.len(), "kind"));
         let (others, own) = (other_kinds(kinds), counted(*tests, "test"));
-        format!("{all_tests} failed, with {all_kinds} of failure\n{others}\n==== kind 1, in {own} ====")
+        format!("{all_tests} failed, with {all_kinds} of failure\n{others}\n==== kind 1, in {own} ====\n")
     };
-    let (output, report) = (output_of(example), example.excerpt().trim_end());
-    format!("{output}{heading}\n{report}\nnext: {}\n", example.next_command())
+    let (output, report) =
+        (output_of(example), summary::failure(&example.test, example.seed, example.excerpt()));
+    format!("{output}{overview}{report}next: {}\n", example.next_command())
 }
 
 /// The lines for all kinds but the first, so that every failed test is counted somewhere.
@@ -262,6 +264,7 @@ kind 3, in 1 test: a: term is wrong
 kind 2, in 1 test: b: two leaders is wrong
 
 ==== kind 1, in 2 tests ====
+m::c: FAILED with seed 7
 the report of m::c
 next: explain m::c
 ";

@@ -75,12 +75,13 @@ fn replay(args: &Args) -> io::Result<TestVerdict> {
         named_or_last_run(&workspace, args.test.as_deref(), args.seed.as_ref(), "replay")?;
     let test = &selection.tests[0];
     let name = format!("{} {}", selection.name_of(test), Seed { build: None, ..seed.clone() });
+    let heading = format!("---- {} with seed {} ----", selection.name_of(test), seed.number);
     let mut instructions = with_first_screen(Instructions::default());
     instructions.variables.extend(args.time.iter().map(|time| ("LAB_TIME", time.to_string())));
     instructions.variables.extend(args.log.iter().map(|spec| ("LAB_LOG", spec.clone())));
     let recording = Recording { suite: selection.suite(test), test: &test.name, seed, instructions };
     let recorded = recording.make_with_notice()?;
-    println!("{}\n{}", recorded.shown, recorded.unnamed_files(&recorded.shown).trim_end());
+    println!("{heading}\n{}\n{}", recorded.shown, recorded.unnamed_files(&recorded.shown).trim_end());
     if let TestVerdict::Failed(_) = recorded.verdict {
         let read = |file: &str| fs::read_to_string(workspace.root().join(file)).ok();
         print!("{}", listing::of(&recorded.located, &recorded.shown, read));

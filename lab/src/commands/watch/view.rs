@@ -393,10 +393,8 @@ fn without_links(text: &str, guides: &str) -> String {
 /// The first screen of the report, as `cargo test` shows it. `None` until the run has been recorded.
 fn first_screen(report: &FailedTest) -> Option<String> {
     let recorded = report.recorded.as_ref().filter(|it| matches!(it.verdict, TestVerdict::Failed(_)))?;
-    // The headline has the test's name, and a small screen has no room for empty lines.
-    let text = recorded.report_text().replace("\n\n", "\n");
-    let name = report.test.rsplit("::").next().unwrap_or_default();
-    Some(text.strip_prefix(name).unwrap_or(&text).trim_start().to_owned()).filter(|text| !text.is_empty())
+    // A small screen has no room for empty lines.
+    Some(recorded.report_text().trim_start().replace("\n\n", "\n")).filter(|text| !text.is_empty())
 }
 
 /// Where to continue after a failure: the rule, its lesson, the location in the code, and the replay command.

@@ -78,7 +78,7 @@ pub(super) fn rows<'a>(
         let row = Object::new(out).plain("event", moment.number).text("text", &text);
         let part = match strand {
             Strand::Suspected => Some("witness"),
-            Strand::Origin => Some("origin"),
+            Strand::Origin | Strand::Election => Some("origin"),
             _ => None,
         };
         let row = row.optional("part", part);

@@ -82,11 +82,11 @@ fn forms(
     if !of_raft && !has_raft {
         full.led_there.clear();
     }
-    full.advice = part(
-        &locations.advice.as_ref().map(|advice| format!("note: {}", advice.text)).unwrap_or_default(),
-        2,
-    );
     let mut screen = full.clone();
+    if let Some(advice) = &locations.advice {
+        full.advice = part(&format!("note: {}", advice.text), 2);
+        screen.advice = part(&format!("note: {} (see the full report)", advice.brief), 2);
+    }
     full.locations = part(&location_list::text(locations, style), 6);
     full.counterexample = counterexample::part(&record.chronicle, counterexample, style);
     let mut listed = Vec::new();
@@ -121,12 +121,7 @@ fn forms(
         statement: its.statement.as_ref().map(|statement| format!("in the moves below, {statement}")),
         ..its.clone()
     });
-    let screen = screen.into_screen(
-        recorded.map_or("", |failure| failure.violation.headline()),
-        &diagnosis,
-        &moves,
-        style,
-    );
+    let screen = screen.into_screen(recorded, &diagnosis, &moves, style);
     Forms { screen: screen.painted(rule, style), full: full.painted(rule, style), for_file: full.to_string() }
 }
 

@@ -37,6 +37,8 @@ const EXCERPT_EVENTS: usize = 4;
 pub struct Report {
     /// The test and its phase.
     title: String,
+    /// The title of the first screen, above which each command names the test itself.
+    short_title: String,
     /// The failure.
     head: String,
     /// Whether `head` describes the run's own failure, for which a cause may still be found.
@@ -84,6 +86,7 @@ impl Report {
             title,
             head,
             is_of_failure: _,
+            short_title: _,
             key_events: _,
             found,
             locations,
@@ -133,6 +136,7 @@ impl Report {
     pub(crate) fn when_over(run: &Run) -> Report {
         Report {
             title: format!("{} failed a check after the run:\n", eventlog::title(run)),
+            short_title: "a check after the run failed:\n".to_owned(),
             ..Report::default()
         }
     }
@@ -215,7 +219,7 @@ fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
         let entered = run.shared.phases.acquire();
         // The test may have entered further phases between the failure and the end of the run.
         let entered: Vec<&Phase> = entered.iter().filter(|phase| phase.at <= at).collect();
-        out.title = title(run, at, entered.last().copied(), style);
+        [out.title, out.short_title] = titles(run, at, entered.last().copied(), style);
         out.head = failure.map_or_else(String::new, |failure| in_full(failure, style));
         out.is_of_failure = failure.is_some();
         let about = about.iter().filter(|about| !about.is_empty());
@@ -241,7 +245,7 @@ pub(crate) fn of_ended(
     let (labsim::RunReport { panics, elapsed, .. }, failure) = (why, of_end(why)?);
     // A thread that held a lock was stopped for good. In that case we cannot make a report.
     let events = record.events()?;
-    let title = title(record.run, *elapsed, record.phases.last(), style);
+    let [title, short_title] = titles(record.run, *elapsed, record.phases.last(), style);
     let ended = &failure.violation.text;
     let mut out = String::new();
     // A panic that came first is the likelier cause.
@@ -250,20 +254,18 @@ pub(crate) fn of_ended(
     }
     out += ended.trim_end();
     out += "\n(docs/troubleshooting.md, \"A run does not end as it should\", explains what this means)\n";
-    let mut out = Report { title, head: style.wrap_prose(&out), ..Report::default() };
+    let mut out = Report { title, short_title, head: style.wrap_prose(&out), ..Report::default() };
     what_led_there(&mut out, &failure, events, style);
     phases(&mut out.phases, &Vec::from_iter(&record.phases), style);
     calls(&mut out.rest, &record.calls);
     Some(out)
 }
 
-/// The first line: the test that failed, the time and the phase.
-fn title(run: &Run, at: Duration, phase: Option<&Phase>, style: Style) -> String {
-    let mut title = format!("{} failed after {}", eventlog::title(run), seconds(at));
-    if let Some(phase) = phase {
-        title += &format!(", in phase \"{}\"", phase.title);
-    }
-    format!("{}:\n", style.wrap(&title, 2))
+/// The first line, with the time and the phase: once with the test that failed, and once without it.
+fn titles(run: &Run, at: Duration, phase: Option<&Phase>, style: Style) -> [String; 2] {
+    let phase = phase.map(|phase| format!(", in phase \"{}\"", phase.title)).unwrap_or_default();
+    let moment = format!("after {}{phase}", seconds(at));
+    [format!("{} failed {moment}", eventlog::title(run)), moment].map(|title| style.wrap(&title, 2) + ":\n")
 }
 
 fn in_full(failure: &Failure, style: Style) -> String {

@@ -1,9 +1,12 @@
 //! The first screen of a report: the failure, its diagnosis with the proof or the moves, and one location.
 
 use suite_protocol::diagnosis::Diagnosis;
+use test_cluster::rule::Violation;
+use test_cluster::run::Failure;
 use test_cluster::style::Style;
 
 use super::Report;
+use crate::output::eventlog::is_played;
 use crate::output::moves::INDENT;
 
 /// How many lines a failure may have. A panic message can have any length.
@@ -13,12 +16,14 @@ const FIRST_EVENTS: usize = 2;
 const LAST_EVENTS: usize = 4;
 /// How many lines a list of events or threads gets, with its heading.
 const LIST_LINES: usize = 9;
+/// The labels with which a line of a failure says what is demanded.
+const DEMANDS: [&str; 4] = ["rule: ", "rule of ", "figure 2: ", "this test is about: "];
 
 impl Report {
-    /// Leaves only the first screen. `headline` is the first line of the failure, and `moves` may be empty.
+    /// Leaves only the first screen. A run that was ended from outside has no `failure`, and `moves` may be empty.
     pub(super) fn into_screen(
         self,
-        headline: &str,
+        failure: Option<&Failure>,
         diagnosis: &Diagnosis,
         moves: &[String],
         style: Style,
@@ -27,14 +32,19 @@ impl Report {
             String::from_iter(lines.map(|line| style.wrap(&format!("{prefix}{line}"), indent) + "\n"))
         };
         let paragraph = |text: String| if text.is_empty() { text } else { format!("\n{text}") };
-        let mut screen = Report { title: self.title, ..Report::default() };
-        if diagnosis.statement.is_some() && !headline.is_empty() {
-            screen.head = style.wrap(headline, 2) + "\n";
-        } else {
+        // Nothing else names the file of a scenario.
+        let title = if is_played() { self.title } else { self.short_title };
+        let head = match failure {
+            Some(failure) if diagnosis.statement.is_some() => {
+                style.wrap(failure.violation.headline(), 2) + "\n"
+            }
+            Some(failure) if self.is_of_failure => style.wrap(&in_brief(failure, &diagnosis.code), 2) + "\n",
             // A check after the run usually repeats the failure during it.
-            let failure = if self.head.is_empty() { &self.found } else { &self.head };
-            screen.head = clipped(without_picture(failure.trim_start_matches('\n')), FAILURE_LINES);
-        }
+            _ if self.head.is_empty() => self.found,
+            _ => self.head,
+        };
+        let head = clipped(without_picture(head.trim_start_matches('\n')), FAILURE_LINES);
+        let mut screen = Report { title, head, ..Report::default() };
         let evidence = if moves.is_empty() { &diagnosis.evidence[..] } else { &[] };
         let (first, later) = evidence.split_at(evidence.len().min(FIRST_EVENTS));
         let mut events = first.iter().chain(&later[later.len().saturating_sub(LAST_EVENTS)..]);
@@ -58,6 +68,24 @@ impl Report {
     }
 }
 
+/// A failure with only one of its demands: the first, which is the most specific. Its place is left out if the lines of
+/// `code` have it, and so is the thread on which an oracle has noticed a broken rule.
+fn in_brief(failure: &Failure, code: &[String]) -> String {
+    let (text, mut has_demand) = (failure.text(), false);
+    let is_demand = |line: &str| DEMANDS.iter().any(|label| line.starts_with(label));
+    let lines = text.lines().filter(|line| !(is_demand(line) && std::mem::replace(&mut has_demand, true)));
+    let text = Vec::from_iter(lines).join("\n");
+    let is_new = |place: &&str| !code.iter().any(|line| line.starts_with(&format!("{place}: ")));
+    let (rule, place) = (failure.violation.rule, failure.violation.shown_place().filter(is_new));
+    let thread = failure.thread.clone().filter(|_| rule.is_none() || place.is_some());
+    let violation = Violation {
+        rule: rule.filter(|_| !has_demand),
+        place: place.map(str::to_owned),
+        ..Violation::new(&text)
+    };
+    Failure { thread, server: failure.server, ..Failure::new(violation, failure.at) }.to_string()
+}
+
 /// At most this many lines, of which the last marks a cut.
 fn clipped(part: &str, most: usize) -> String {
     if part.lines().count() <= most {
@@ -76,7 +104,40 @@ fn without_picture(part: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use test_cluster::oracles::rules::ONE_VOTE;
+
     use super::*;
+
+    fn failure(violation: Violation) -> Failure {
+        let violation = Violation { place: Some("src/a.rs:1:2".to_owned()), ..violation };
+        Failure {
+            thread: Some("timer".to_owned()),
+            server: Some(1),
+            ..Failure::new(violation, Duration::ZERO)
+        }
+    }
+
+    #[test]
+    fn a_failure_has_one_demand() {
+        let mut twice = failure(ONE_VOTE.broken("it voted twice".to_owned()));
+        assert!(in_brief(&twice, &[]).contains("at src/a.rs:1:2"), "a test's check keeps its line");
+        twice.violation.place = None;
+        assert_eq!(in_brief(&twice, &[]), format!("it voted twice\n{ONE_VOTE}"));
+        twice.violation.text += "\nfigure 2: it must not\nit had not restarted";
+        twice.explain(("finder", "it forgot\nrule of section 5: it remembers".to_owned()));
+        let expected = "it voted twice\nit forgot\nrule of section 5: it remembers\nit had not restarted";
+        assert_eq!(in_brief(&twice, &[]), expected);
+    }
+
+    #[test]
+    fn the_place_of_a_panic_is_said_once() {
+        let brief = |code: &str| in_brief(&failure(Violation::new("it panicked")), &[code.to_owned()]);
+        assert_eq!(brief("src/a.rs:1:2: `f` panicked"), "it panicked\n  thread `timer` of server 1");
+        let with_place = "it panicked\n  at src/a.rs:1:2, thread `timer` of server 1";
+        assert_eq!(brief("src/a.rs:1:23: `g` called `f`, which panicked"), with_place);
+    }
 
     #[test]
     fn a_long_part_loses_its_picture_and_its_end() {
