@@ -92,3 +92,11 @@ fn only_a_new_search_removes_the_counterexample_of_a_run() {
         assert_eq!(place.path().join(counterexample).exists(), is_kept, "{command}: {said}");
     }
 }
+
+#[test]
+fn a_failure_without_a_counterexample_leads_on_to_replay() {
+    let place = tree_with_scenarios();
+    assert_says(&lab(place.path(), &["simplify", "a_2A", "3"]).0, &["no counterexample was found"]);
+    let (said, code) = lab(place.path(), &["play", "--counterexample"]);
+    assert!(code == Some(2) && said.contains("some failures have none. `cargo lab replay`"), "{said}");
+}

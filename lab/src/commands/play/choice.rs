@@ -48,9 +48,10 @@ impl Choice {
             (None, _, Some(name)) => exercise(root, name),
             (None, ..) if args.counterexample => match reports_of(root).join(LAST_COUNTEREXAMPLE) {
                 path if path.exists() => Choice::read(&path, shown(&path)),
-                _ => {
-                    Err(io::Error::other("no counterexample is known: `cargo lab simplify` searches for one"))
-                }
+                _ => Err(io::Error::other(
+                    "no counterexample is known, and some failures have none. `cargo lab replay` shows the last \
+                     failure. `cargo lab simplify` searches for longer, if you have not tried it yet",
+                )),
             },
             (None, ..) => new_cluster(args, None),
         }
