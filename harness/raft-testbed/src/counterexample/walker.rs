@@ -132,7 +132,7 @@ impl<'a> Walker<'a> {
 
     /// Loses the messages that wait, and lets the newest leader send first, so that no deposed one sends again.
     fn lose_old_messages(&mut self) {
-        self.waiting.iter().for_each(|(message, _)| _ = self.cfg.network().discard_now(message.id));
+        self.scene.discard_now(self.waiting.iter().map(|(message, _)| message.id));
         if let Some(leader) = self.newest_leader() {
             // If it sends nothing, the recovery will show that.
             _ = self.scene.make(&format!("timeout {leader}"));

@@ -110,6 +110,12 @@ impl<'a> Scene<'a> {
         self.step_in_time(&Line::of(statement)?)
     }
 
+    /// Loses these messages, so that their RPCs fail at once.
+    pub(crate) fn discard_now(&self, messages: impl Iterator<Item = labrpc::MessageId>) {
+        self.pause.iter().for_each(Pause::run_clocks_of_preempted);
+        messages.for_each(|message| _ = self.cfg.network().discard_now(message));
+    }
+
     /// Repeats the schedule until an attempt succeeds. After each attempt the faults end, and the cluster must agree
     /// again. A scenario with a `pause` has one attempt, because its moves name terms by their numbers.
     pub fn complete(mut self, begins: &dyn Fn(&Line)) -> Result<(), NotSo> {
