@@ -15,7 +15,7 @@ use lab_core::terminal::markdown::lay_out;
 use lab_core::terminal::text::{folded, padded, terminal_width};
 use serde::Serialize;
 
-use crate::tracking::step_order::Done;
+use crate::tracking::step_order::StepState;
 
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_count::StepCount;
@@ -72,7 +72,7 @@ struct StepStatus {
     /// The lab and the number of the step, such as `2B.3`.
     step: String,
     title: String,
-    state: Done,
+    state: StepState,
     #[serde(skip)]
     is_unchecked: bool,
     tests: Vec<TestStatus>,
@@ -206,7 +206,7 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool, language: Language) -> 
             text += &step_list(lab, language);
         }
     }
-    if labs.iter().flat_map(|lab| &lab.steps).any(|step| step.state != Done::Done) {
+    if labs.iter().flat_map(|lab| &lab.steps).any(|step| step.state != StepState::Done) {
         text += language.pick(
             "\nOnly `cargo lab watch` and `cargo lab run` count here. `cargo test` does not.\n",
             "\n这里只统计 `cargo lab watch` 和 `cargo lab run` 的结果，不统计 `cargo test`。\n",
@@ -218,7 +218,8 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool, language: Language) -> 
 /// The numbers of a lab's steps, and its title.
 fn summary(lab: &LabStatus, language: Language) -> String {
     let mut text = lab.count.text(language, ["", ""]);
-    let skipped = lab.steps.iter().filter(|step| step.state == Done::Stale && !step.is_unchecked).count();
+    let skipped =
+        lab.steps.iter().filter(|step| step.state == StepState::Stale && !step.is_unchecked).count();
     if skipped > 0 {
         text += &language.pick(format!(", {skipped} to run again"), format!("，{skipped} 步待重跑"));
     }
@@ -236,7 +237,7 @@ fn step_list(lab: &LabStatus, language: Language) -> String {
     // For each headline, the first test that failed with it.
     let mut headlines: BTreeMap<&str, &str> = BTreeMap::new();
     for step in &lab.steps {
-        let word = if step.is_unchecked { Done::Stale } else { step.state }.word(language);
+        let word = if step.is_unchecked { StepState::Stale } else { step.state }.word(language);
         text += &format!("    {} {}  {}\n", padded(word, 7), step.step, step.title);
         let mut others: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         let mut add_line = |english: String, chinese: String| {
@@ -312,7 +313,7 @@ mod tests {
         State::Failed(FailedSeed { seed: 7, rule: None, headline: "it is wrong".into(), taught_rule: None })
     }
 
-    fn lab_of_one_step(state: Done, tests: Vec<TestStatus>) -> [LabStatus; 1] {
+    fn lab_of_one_step(state: StepState, tests: Vec<TestStatus>) -> [LabStatus; 1] {
         let step =
             StepStatus { step: "2A.1".into(), title: "It begins".into(), state, is_unchecked: false, tests };
         [LabStatus {
@@ -329,22 +330,22 @@ mod tests {
     #[test]
     fn a_step_has_the_state_of_its_least_advanced_test() {
         let passed = || State::Passed { seeds: 20 };
-        assert_eq!(Done::of(&[passed(), passed()]), Done::Done);
-        assert_eq!(Done::of(&[passed(), State::Stale]), Done::Stale);
-        assert_eq!(Done::of(&[State::Open, State::Stale, passed()]), Done::Open);
-        assert_eq!(Done::of(&[State::Open, failed(), passed()]), Done::Failed);
+        assert_eq!(StepState::of(&[passed(), passed()]), StepState::Done);
+        assert_eq!(StepState::of(&[passed(), State::Stale]), StepState::Stale);
+        assert_eq!(StepState::of(&[State::Open, State::Stale, passed()]), StepState::Open);
+        assert_eq!(StepState::of(&[State::Open, failed(), passed()]), StepState::Failed);
     }
 
     #[test]
     fn lab_0_is_optional() {
-        let steps = |states: [Done; 3]| {
+        let steps = |states: [StepState; 3]| {
             ["L0", "2A", "2A"].map(|name| lab(name).unwrap()).into_iter().zip(states).collect::<Vec<_>>()
         };
-        let first = |states| Done::first_to_do(&steps(states));
-        assert_eq!(first([Done::Open; 3]), Some(0));
-        assert_eq!(first([Done::Done, Done::Open, Done::Open]), Some(1));
-        assert_eq!(first([Done::Open, Done::Stale, Done::Failed]), Some(2));
-        assert_eq!(first([Done::Open, Done::Done, Done::Done]), None);
+        let first = |states| StepState::first_to_do(&steps(states));
+        assert_eq!(first([StepState::Open; 3]), Some(0));
+        assert_eq!(first([StepState::Done, StepState::Open, StepState::Open]), Some(1));
+        assert_eq!(first([StepState::Open, StepState::Stale, StepState::Failed]), Some(2));
+        assert_eq!(first([StepState::Open, StepState::Done, StepState::Done]), None);
         assert_eq!(lab("0"), lab("l0"));
     }
 
@@ -353,7 +354,7 @@ mod tests {
         let names_commands = |state| {
             shown(&lab_of_one_step(state, Vec::new()), |_| false, Language::English).contains("`cargo test`")
         };
-        let states = [Done::Open, Done::Failed, Done::Stale, Done::Done];
+        let states = [StepState::Open, StepState::Failed, StepState::Stale, StepState::Done];
         assert_eq!(states.map(names_commands), [true, true, true, false]);
     }
 
@@ -362,7 +363,7 @@ mod tests {
         let test = |test: &str, state| TestStatus { test: test.into(), state, warnings: Warnings::default() };
         let tests = ["b_2A", "c_2A", "d_2A"].map(|name| test(name, failed()));
         let tests = [test("a_2A", State::Passed { seeds: 3 })].into_iter().chain(tests).collect();
-        let labs = lab_of_one_step(Done::Failed, tests);
+        let labs = lab_of_one_step(StepState::Failed, tests);
         let text = shown(&labs, |_| true, Language::English);
         assert!(text.contains(" steps: elections\n    FAILED  2A.1  It begins\n"), "{text}");
         assert!(

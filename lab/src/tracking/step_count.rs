@@ -3,7 +3,7 @@
 use lab_core::course::steps::Language;
 
 use crate::tracking::saved_results::{Progress, Sources};
-use crate::tracking::step_order::{Done, StepOrder};
+use crate::tracking::step_order::{StepOrder, StepState};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StepCount {
@@ -26,10 +26,10 @@ impl StepCount {
             let (done, is_unchecked) =
                 (course.done(at, progress, sources), course.is_unchecked(at, progress, sources));
             count.all += 1;
-            count.passed += usize::from(done == Done::Done || is_unchecked);
+            count.passed += usize::from(done == StepState::Done || is_unchecked);
             if is_unchecked {
                 count.unchecked += 1;
-                count.failed_last += usize::from(done == Done::Open);
+                count.failed_last += usize::from(done == StepState::Open);
                 count.is_updated &= course.step(at).tests.iter().any(|test| progress.awaits_run(test));
             }
         }

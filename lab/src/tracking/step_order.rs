@@ -111,10 +111,10 @@ impl StepOrder {
         progress.of(test, sources.of(self.lab(at).package()))
     }
 
-    pub(crate) fn done(&self, at: At, progress: &Progress, sources: &Sources) -> Done {
+    pub(crate) fn done(&self, at: At, progress: &Progress, sources: &Sources) -> StepState {
         let tests = self.step(at).tests.iter();
         let states: Vec<State> = tests.map(|test| self.state_of(at, test, progress, sources)).collect();
-        Done::of(&states)
+        StepState::of(&states)
     }
 
     /// Whether a test of the step was skipped. The step is not done then, but the student can go on to the next one.
@@ -129,7 +129,7 @@ impl StepOrder {
             State::Open => progress.had_passed(test),
             State::Failed(_) => false,
         };
-        self.done(at, progress, sources) != Done::Done && self.step(at).tests.iter().all(has_passed)
+        self.done(at, progress, sources) != StepState::Done && self.step(at).tests.iter().all(has_passed)
     }
 
     /// The files of a solution to compare a lab with, once the student has finished every lab that they solve.
@@ -137,7 +137,7 @@ impl StepOrder {
         model_code::files(&self.root, lab, |other| {
             let steps = Vec::from_iter(self.all().filter(|at| self.lab(*at) == other));
             let has_passed = |at: &At| {
-                self.done(*at, progress, sources) >= Done::Stale && !self.has_skipped_test(*at, progress)
+                self.done(*at, progress, sources) >= StepState::Stale && !self.has_skipped_test(*at, progress)
             };
             !steps.is_empty() && steps.iter().all(has_passed)
         })
@@ -155,7 +155,7 @@ impl StepOrder {
             let (old, new): (Vec<_>, Vec<_>) =
                 self.step(at).tests.iter().partition(|test| earlier.find(test).is_some());
             let states = Vec::from_iter(old.iter().map(|test| self.state_of(at, test, &progress, &sources)));
-            if !old.is_empty() && Done::of(&states) >= Done::Stale {
+            if !old.is_empty() && StepState::of(&states) >= StepState::Stale {
                 added.extend(new);
             }
         }
@@ -171,18 +171,18 @@ impl StepOrder {
     /// repaired.
     pub(crate) fn next_to_write(&self, progress: &Progress, sources: &Sources) -> Option<At> {
         self.first_to_do(|at| match self.is_unchecked(at, progress, sources) {
-            true => Done::Stale,
+            true => StepState::Stale,
             false => self.done(at, progress, sources),
         })
     }
 
-    fn first_to_do(&self, done: impl Fn(At) -> Done) -> Option<At> {
+    fn first_to_do(&self, done: impl Fn(At) -> StepState) -> Option<At> {
         let steps: Vec<At> = self.all().filter(|at| at.lab >= self.first.unwrap_or_default()).collect();
         let states = steps.iter().map(|at| (self.lab(*at), done(*at)));
-        let states: Vec<(Lab, Done)> = states.collect();
+        let states: Vec<(Lab, StepState)> = states.collect();
         match self.first {
-            Some(_) => states.iter().position(|(_, done)| *done <= Done::Open),
-            None => Done::first_to_do(&states),
+            Some(_) => states.iter().position(|(_, done)| *done <= StepState::Open),
+            None => StepState::first_to_do(&states),
         }
         .map(|place| steps[place])
     }
@@ -196,13 +196,14 @@ impl StepOrder {
         language: Language,
     ) -> Option<String> {
         let graded = self.all().filter(|at| self.lab(*at).is_graded());
-        let left = graded.map(|at| (at, self.done(at, progress, sources))).filter(|it| it.1 != Done::Done);
-        let (at, done) = left.min_by_key(|(_, done)| *done == Done::Stale)?;
+        let left =
+            graded.map(|at| (at, self.done(at, progress, sources))).filter(|it| it.1 != StepState::Done);
+        let (at, done) = left.min_by_key(|(_, done)| *done == StepState::Stale)?;
         let (english, chinese) = match done {
-            Done::Stale if self.has_skipped_test(at, progress) => {
+            StepState::Stale if self.has_skipped_test(at, progress) => {
                 ("has tests that need virtual time", "有测试需要虚拟时间")
             }
-            Done::Stale => ("has not run with your present code", "还没有用现在的代码运行过"),
+            StepState::Stale => ("has not run with your present code", "还没有用现在的代码运行过"),
             _ if self.is_unchecked(at, progress, sources) => {
                 ("failed before your edit", "在你修改之前失败了")
             }
@@ -221,7 +222,7 @@ impl StepOrder {
 /// The state of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Done {
+pub(crate) enum StepState {
     /// At least one test fails.
     Failed,
     /// At least one test has not been tried yet, and none fails.
@@ -232,31 +233,31 @@ pub(crate) enum Done {
     Done,
 }
 
-impl Done {
+impl StepState {
     /// The state of a step whose tests have these states.
-    pub(crate) fn of<'a>(tests: impl IntoIterator<Item = &'a State>) -> Done {
+    pub(crate) fn of<'a>(tests: impl IntoIterator<Item = &'a State>) -> StepState {
         let of_one = |state: &State| match state {
-            State::Failed(_) => Done::Failed,
-            State::Open => Done::Open,
-            State::Stale => Done::Stale,
-            State::Passed { .. } => Done::Done,
+            State::Failed(_) => StepState::Failed,
+            State::Open => StepState::Open,
+            State::Stale => StepState::Stale,
+            State::Passed { .. } => StepState::Done,
         };
-        tests.into_iter().map(of_one).min().unwrap_or(Done::Done)
+        tests.into_iter().map(of_one).min().unwrap_or(StepState::Done)
     }
 
     /// The index of the first step to do, from all steps in order. Skips lab 0 once another lab was begun,
     /// because it is optional.
-    pub(crate) fn first_to_do(steps: &[(Lab, Done)]) -> Option<usize> {
-        let is_begun = steps.iter().any(|(lab, done)| lab.is_graded() && *done != Done::Open);
-        steps.iter().position(|(lab, done)| *done <= Done::Open && (lab.is_graded() || !is_begun))
+    pub(crate) fn first_to_do(steps: &[(Lab, StepState)]) -> Option<usize> {
+        let is_begun = steps.iter().any(|(lab, done)| lab.is_graded() && *done != StepState::Open);
+        steps.iter().position(|(lab, done)| *done <= StepState::Open && (lab.is_graded() || !is_begun))
     }
 
     pub(crate) fn word(self, language: Language) -> &'static str {
         match self {
-            Done::Open => "-",
-            Done::Failed => language.pick("FAILED", "失败"),
-            Done::Stale => language.pick("again", "待重跑"),
-            Done::Done => language.pick("ok", "通过"),
+            StepState::Open => "-",
+            StepState::Failed => language.pick("FAILED", "失败"),
+            StepState::Stale => language.pick("again", "待重跑"),
+            StepState::Done => language.pick("ok", "通过"),
         }
     }
 }

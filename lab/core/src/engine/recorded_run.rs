@@ -95,7 +95,7 @@ impl Recording<'_> {
         if !self.searches() {
             return self.make_with(|| eprintln!("{WAITING}"));
         }
-        let board = RefCell::new(Board::new());
+        let board = RefCell::new(Board::default());
         board.borrow_mut().whole(|| counterexample::SEARCHING.to_owned());
         self.make_with(|| board.borrow_mut().wait())
     }

@@ -7,6 +7,7 @@ use crate::outcome::verdict::FailedSeed;
 use crate::terminal::progress_display::Board;
 use crate::terminal::text::{counted, one_line};
 
+#[derive(Default)]
 pub struct TestLines {
     pub board: Board,
     /// The failures whose headlines were printed, with the names of their tests.
@@ -20,11 +21,6 @@ pub struct TestLines {
 }
 
 impl TestLines {
-    pub fn new() -> TestLines {
-        let (printed, announced, announced_seeds, finished) = Default::default();
-        TestLines { board: Board::new(), printed, announced, announced_seeds, finished }
-    }
-
     /// Prints the failure of a test that `has_seeds_left`, without waiting for those. Prints each rule or location only
     /// once, because one bug often fails many tests.
     pub fn announce(&mut self, name: &str, tally: &Tally, has_seeds_left: bool) {

@@ -28,8 +28,8 @@ struct Live {
     whole: ProgressBar,
 }
 
-impl Board {
-    pub fn new() -> Board {
+impl Default for Board {
+    fn default() -> Board {
         let live = io::stderr().is_terminal().then(|| {
             let lines = MultiProgress::with_draw_target(ProgressDrawTarget::stderr());
             let whole = lines.add(ProgressBar::new_spinner());
@@ -39,7 +39,9 @@ impl Board {
         });
         Board { live, last_printed: Instant::now(), has_waited: false }
     }
+}
 
+impl Board {
     /// Shows the progress of a test on a live line of its own.
     pub(crate) fn doing(&mut self, test: &str, how: String) {
         let Some(live) = &mut self.live else { return };

@@ -122,7 +122,7 @@ fn run_tests(
     // If the file cannot be read, `save_results` reports that.
     let progress = Progress::read(workspace.root()).unwrap_or_default();
     let limitations = self_test::limitations(&session.selection.suites, session.time);
-    let mut queue = Queue::new(&session.selection, seeds, session.time, stop, Some(TestLines::new()))
+    let mut queue = Queue::new(&session.selection, seeds, session.time, stop, Some(TestLines::default()))
         .failed_first(|test| progress.failed_seed(test).is_some());
     let over = session.engine().carry_out(None, &mut queue)?;
     let slow_failures = queue.slow_failures();

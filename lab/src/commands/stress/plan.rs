@@ -66,7 +66,7 @@ impl<'a> StressPlan<'a> {
             StressedTest { next: 1, given: tally.tried().into(), units: 0, tally }
         };
         let tests = selection.tests.iter().map(resumed).collect();
-        let (lines, now) = (TestLines::new(), Instant::now());
+        let (lines, now) = (TestLines::default(), Instant::now());
         StressPlan { selection, state, pace, lines, tests, runs: 0, failed: 0, begun: now, written: now }
     }
 

@@ -3,7 +3,7 @@
 
 use crate::commands::play::CounterexampleVerdict;
 use crate::commands::replay::listing;
-use crate::tracking::step_order::{At, Done};
+use crate::tracking::step_order::{At, StepState};
 use lab_core::course::steps::Language;
 use lab_core::engine::time::Time;
 use lab_core::outcome::tally::FirstFailure;
@@ -192,13 +192,13 @@ fn head(app: &App, at: At, width: usize) -> String {
 fn step_line(app: &App, step: At, shown: At) -> Line {
     let language = app.language;
     let (mark, style) = match app.done(step) {
-        Done::Done if has_warnings(app, step) => (language.pick("ok !", "通过!"), Style::Strong),
-        Done::Done => (language.pick("ok", "通过"), Style::Good),
-        Done::Stale if app.has_skipped_test(step) => (language.pick("skip", "跳过"), Style::Strong),
-        Done::Stale => (language.pick("ok ?", "通过?"), Style::Faint),
-        Done::Failed => (language.pick("FAIL", "失败"), Style::Bad),
-        Done::Open if app.is_unchecked(step) => ("?", Style::Plain),
-        Done::Open => ("", Style::Plain),
+        StepState::Done if has_warnings(app, step) => (language.pick("ok !", "通过!"), Style::Strong),
+        StepState::Done => (language.pick("ok", "通过"), Style::Good),
+        StepState::Stale if app.has_skipped_test(step) => (language.pick("skip", "跳过"), Style::Strong),
+        StepState::Stale => (language.pick("ok ?", "通过?"), Style::Faint),
+        StepState::Failed => (language.pick("FAIL", "失败"), Style::Bad),
+        StepState::Open if app.is_unchecked(step) => ("?", Style::Plain),
+        StepState::Open => ("", Style::Plain),
     };
     let mark = padded(mark, language.pick(4, 5));
     let pointer = if step == shown { '>' } else { ' ' };
@@ -206,7 +206,7 @@ fn step_line(app: &App, step: At, shown: At) -> Line {
 }
 
 fn has_warnings(app: &App, step: At) -> bool {
-    app.done(step) == Done::Done && !app.warnings([step]).is_empty()
+    app.done(step) == StepState::Done && !app.warnings([step]).is_empty()
 }
 
 /// The line below these `steps`. It is empty unless one of their marks needs an explanation.

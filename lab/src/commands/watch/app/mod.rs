@@ -28,7 +28,7 @@ use crate::commands::watch::job::{FailedTest, Job, News};
 use crate::commands::watch::snapshot::Snapshot;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_count::StepCount;
-use crate::tracking::step_order::{At, Done, StepOrder};
+use crate::tracking::step_order::{At, StepOrder, StepState};
 use crate::tracking::warning_lines::warning_lines;
 pub(super) use hints::rule_statement;
 pub(super) use keys::Action;
@@ -216,7 +216,7 @@ impl App {
 
     /// Whether all steps of a lab have passed with the current sources.
     pub(crate) fn is_lab_done(&self, at: At) -> bool {
-        self.course.all().filter(|it| it.lab == at.lab).all(|it| self.done(it) == Done::Done)
+        self.course.all().filter(|it| it.lab == at.lab).all(|it| self.done(it) == StepState::Done)
     }
 
     /// Whether there are no known errors, failures or messages.
@@ -231,7 +231,7 @@ impl App {
         &self.course.step(at).words(self.language).title
     }
 
-    pub(crate) fn done(&self, at: At) -> Done {
+    pub(crate) fn done(&self, at: At) -> StepState {
         self.course.done(at, &self.progress, &self.sources)
     }
 

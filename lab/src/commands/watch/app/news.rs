@@ -17,7 +17,7 @@ use crate::commands::play::CounterexampleVerdict;
 use crate::commands::watch::inspect_advice;
 use crate::commands::watch::job::{FailedTest, News};
 use crate::tracking::saved_results::{Progress, State};
-use crate::tracking::step_order::{At, Done};
+use crate::tracking::step_order::{At, StepState};
 use crate::tracking::warning_lines::warning_lines;
 
 /// The interval between two lines about the progress of a build, in the output without a screen.
@@ -130,7 +130,7 @@ impl App {
                 self.reports.retain(|test, _| !passed.contains(test) && !outdated.contains(test));
                 // If the step fails again later, its hints start from the first one.
                 let App { course, progress, sources, hints, .. } = self;
-                hints.retain(|(at, _), _| course.done(*at, progress, sources) != Done::Done);
+                hints.retain(|(at, _), _| course.done(*at, progress, sources) != StepState::Done);
                 let goes_on = |at: &At| self.present().is_none_or(|present| present.lab > at.lab);
                 if let Some(before) = before.filter(goes_on) {
                     let steps = || self.course.all().filter(|at| at.lab == before.lab);
