@@ -333,6 +333,28 @@ describe("cargo lab play", { skip }, () => {
     assert.match(await page.innerText("#move-5"), /Server 2 grants/);
   }));
 
+  test("a dropped message is said to stay away, or to end its RPC, only if it was the RPC's last chance", () =>
+    playing([], async page => {
+      const sentence = async (...lines: string[]): Promise<string> => {
+        await type(page, "goto 1", ...lines);
+        return page.innerText("#move [aria-selected=true]");
+      };
+      const [copy, deliver, discard] = ["duplicate vote 0 -> 1", "deliver vote 0 -> 1", "discard vote 0 -> 1"];
+      const discardReply = "discard vote-reply 1 -> 0";
+      await type(page, "timeout 0");
+      assert.match(await sentence(discard), /Server 1 never gets/);
+      assert.match(await sentence(copy, discard), /One copy of 0's RequestVote/);
+      assert.match(await sentence(copy, deliver, discard), /One copy of 0's repeated RequestVote/);
+      assert.match(await sentence(deliver, discardReply), /the RPC of server 0 fails/);
+      for (const earlier of [copy, "duplicate vote 0 -> 2"]) {
+        assert.equal(/fails/.test(await sentence(earlier, deliver, discardReply)), earlier !== copy, earlier);
+      }
+      for (const meanwhile of ["restart 0", "sleep 8s"]) {
+        const text = await sentence(deliver, "delay vote-reply 1 -> 0", meanwhile, discardReply);
+        assert.match(text, /The network drops 1's reply/, meanwhile);
+      }
+    }));
+
   test("the animation makes moves until it is stopped", () => playing([], async page => {
     await page.keyboard.press("a");
     await page.waitForSelector("#move-2");

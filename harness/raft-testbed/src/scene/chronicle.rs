@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labnode::Role;
-use labrpc::{MessageId, Step};
+use labrpc::{MessageId, NetworkOptions, Step};
 use parking_lot::Mutex;
 use test_runner::events::{Command, EventKind, Events, Number, Transition, Values};
 
-use super::effects::{Applied, Observed};
+use super::effects::{Applied, Observed, Rpc};
 use super::language::Line;
 use super::message::Message;
 use super::pattern::Names;
@@ -132,6 +132,8 @@ impl Marks {
             let (end, messages_end) = next.map_or((END, messages.len()), |next| (next.moment, next.messages));
             // Threads run on for a moment after a failure. The messages that they send then are not part of the run.
             let is_of_run = |message: &&Message| next.is_some() || has_event(events, message.id);
+            let message = messages.iter().find(|message| Some(message.id) == mark.message);
+            let rpc = message.map(|message| rpc_of(message, events, mark.moment..end)).unwrap_or_default();
             Beat {
                 number: mark.number,
                 event: mark.moment.event,
@@ -140,9 +142,9 @@ impl Marks {
                 is_skipped: mark.is_skipped,
                 statement: mark.line.statement.clone(),
                 text: mark.line.text.clone(),
-                message: messages.iter().find(|message| Some(message.id) == mark.message).cloned(),
+                message: message.cloned(),
                 sent: messages[mark.messages..messages_end].iter().filter(is_of_run).cloned().collect(),
-                observed: self.observed(events, steps, &by_id, mark.moment..end),
+                observed: Observed { rpc, ..self.observed(events, steps, &by_id, mark.moment..end) },
                 before: views(mark.moment),
                 after: views(end),
             }
@@ -244,6 +246,25 @@ impl Marks {
         names.extend((first_shown..=last).map(name));
         if names.is_empty() { "empty".to_owned() } else { names.join(" ") }
     }
+}
+
+/// The RPC of a move's message, from its request to the end of the move. It may be older than the first move.
+fn rpc_of(message: &Message, events: &Events, Range { start, end }: Range<Moment>) -> Rpc {
+    let (mut rpc, [caller, _]) = (Rpc::default(), message.ends_of_call());
+    for event in events.kept().rev().filter(|event| event.number < end.event) {
+        match &event.what {
+            EventKind::Crash { life, .. } if life.server == caller => rpc.may_be_over = true,
+            EventKind::Message(moved) if moved.call == message.call => {
+                rpc.has_copies |= matches!(moved.step, Step::Duplicated { .. });
+                if moved.step == Step::Sent && !moved.is_reply {
+                    rpc.may_be_over |= event.at + NetworkOptions::default().call_timeout <= start.at;
+                    break;
+                }
+            }
+            _ => {}
+        }
+    }
+    rpc
 }
 
 fn has_event(events: &Events, id: MessageId) -> bool {

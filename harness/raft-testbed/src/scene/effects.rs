@@ -34,6 +34,17 @@ pub(super) struct Observed {
     pub(super) started: BTreeMap<usize, bool>,
     /// The names of the scenario's commands, by the index and the term that a leader gave them.
     pub(super) names: BTreeMap<(u64, u64), String>,
+    /// The RPC of the message that the move acts on.
+    pub(super) rpc: Rpc,
+}
+
+/// What has happened to an RPC so far. It decides what follows if one of its messages is dropped.
+#[derive(Default)]
+pub(super) struct Rpc {
+    /// Whether the network has copied its request or a reply.
+    pub(super) has_copies: bool,
+    /// Whether it may have ended already, by its timeout or by a crash of its caller.
+    pub(super) may_be_over: bool,
 }
 
 pub(super) struct Applied {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use labrpc::Fate;
 use suite_protocol::narration::Bilingual;
 
-use super::effects::winners;
+use super::effects::{Rpc, winners};
 use super::language::{Action, Fact, Move, Statement};
 use super::message::{Kind, Message};
 use super::telling::Beat;
@@ -340,15 +340,7 @@ fn fate(beats: &[Beat], position: usize, action: Action, message: &Message) -> B
             both!("server {to} gets {name}, and leads", "服务器 {to} 收到{chinese}，当选领导者")
         }
         Action::Deliver => handled(*to, &named, beat.reply().filter(|_| message.kind.is_request())),
-        Action::Discard | Action::DiscardNow if message.kind.is_request() => {
-            both!("server {to} never gets {name}", "服务器 {to} 没有收到{chinese}")
-        }
-        Action::Discard | Action::DiscardNow => {
-            both!(
-                "{name} is lost, and the RPC of server {to} fails",
-                "{chinese_spaced}丢失了，服务器 {to} 的这次 RPC 失败"
-            )
-        }
+        Action::Discard | Action::DiscardNow => loss(message, &named, &beat.observed.rpc),
         Action::Duplicate => both!(
             "the network copies {name} on its way from {from} to {to}",
             "{chinese_spaced}在发往服务器 {to} 的途中被复制了一份"
@@ -356,6 +348,26 @@ fn fate(beats: &[Beat], position: usize, action: Action, message: &Message) -> B
         Action::Delay => both!(
             "the network delays {name} on its way from {from} to {to}",
             "{chinese_spaced}在发往服务器 {to} 的途中被延迟"
+        ),
+    }
+}
+
+/// The sentence for a message that is dropped. If its RPC has copies, another one may have arrived, or may still do so.
+fn loss(message: &Message, Bilingual { english: name, chinese, .. }: &Bilingual, rpc: &Rpc) -> Bilingual {
+    let (to, chinese_spaced) = (message.to, spaced(chinese));
+    match message.kind.is_request() {
+        true if rpc.has_copies => both!(
+            "one copy of {name} is lost on its way to server {to}",
+            "{chinese_spaced}有一份在发往服务器 {to} 的途中丢失了"
+        ),
+        true => both!("server {to} never gets {name}", "服务器 {to} 没有收到{chinese}"),
+        false if rpc.has_copies || rpc.may_be_over => both!(
+            "the network drops {name} on its way to server {to}",
+            "{chinese_spaced}在发往服务器 {to} 的途中被丢弃"
+        ),
+        false => both!(
+            "{name} is lost, and the RPC of server {to} fails",
+            "{chinese_spaced}丢失了，服务器 {to} 的这次 RPC 失败"
         ),
     }
 }
