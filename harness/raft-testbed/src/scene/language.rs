@@ -25,6 +25,8 @@ pub struct Line {
     pub(super) pre_vote: Option<bool>,
     /// Whether it begins with `try`, and so is skipped if its move cannot be made.
     pub(super) is_optional: bool,
+    /// Whether it is a `sleep` that ends in `one-by-one`.
+    pub(super) is_one_by_one: bool,
     /// What a check is about, and the rule that is broken if it does not hold. For a goal, the task.
     pub(super) failure_text: String,
     pub(super) rule: Option<&'static Rule>,
@@ -270,7 +272,8 @@ impl Scenario {
             all => (None, all),
         };
         let (is_optional, rest) = rest.strip_prefix(&["try"]).map_or((false, rest), |rest| (true, rest));
-        let statement = Statement::parse(rest)?;
+        let is_one_by_one = matches!(rest, ["sleep", _, "one-by-one"]);
+        let statement = Statement::parse(if is_one_by_one { &rest[..2] } else { rest })?;
         if is_optional && !matches!(statement, Statement::Start { .. } | Statement::Exchange(_)) {
             return Err(format!("expected `start` or `exchange` after `try`, found `{}`", rest[0]));
         }
@@ -292,7 +295,16 @@ impl Scenario {
             return Err(format!("expected no condition before `{}`", rest[0]));
         }
         let (text, failure_text) = (words.join(" "), String::new());
-        self.lines.push(Line { number, text, statement, pre_vote, is_optional, failure_text, rule: None });
+        self.lines.push(Line {
+            number,
+            text,
+            statement,
+            pre_vote,
+            is_optional,
+            is_one_by_one,
+            failure_text,
+            rule: None,
+        });
         Ok(())
     }
 }
@@ -307,6 +319,7 @@ impl Line {
             statement,
             pre_vote: None,
             is_optional: false,
+            is_one_by_one: false,
             failure_text: String::new(),
             rule: None,
         })
@@ -542,6 +555,15 @@ mod tests {
         assert_refused("servers 3\ntry start 0 x\nwait applied x by 1\n", &["x_2B.txt:3:", "found `x`"]);
         assert_refused("servers 3\nstory\n", &["x_2B.txt:2:", "expected no `story`"]);
         assert_refused("servers 3\nseed seven\n", &["x_2B.txt:2:", "such as `seed 7`"]);
+    }
+
+    /// Saved scenarios without the word must keep their runs.
+    #[test]
+    fn only_a_sleep_that_says_so_delivers_one_by_one() {
+        let text = "servers 3\npause\nsleep 50ms\nsleep 50ms one-by-one\n";
+        let lines = Scenario::parse("x", text, Author::Student, None).unwrap().lines;
+        assert_eq!(Vec::from_iter(lines.iter().map(|line| line.is_one_by_one)), [false, false, true]);
+        assert_refused("servers 3\npause\nnext one-by-one\n", &["x_2B.txt:3:"]);
     }
 
     /// A misspelt check would never fail, and the counterexample would pass.

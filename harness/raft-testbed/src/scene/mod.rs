@@ -235,7 +235,7 @@ impl<'a> Scene<'a> {
             || matches!(line.statement, Wait(_) | WaitFact(_) | Nominate { .. } | Campaign { .. })
             || matches!(line.statement, MustLeader { .. } | MustFact(_) | MustPromptly(_) | MustMessage(_));
         match (&self.pause, &line.statement) {
-            (Some(pause), _) if waits => pause.resume(self.scenario.names_check),
+            (Some(pause), _) if waits => pause.resume(self.scenario.names_check || line.is_one_by_one),
             // These call the servers' code, which may have to wait for a thread that sleeps.
             (
                 Some(pause),

@@ -192,14 +192,8 @@ impl Session {
     }
 
     /// Adds a statement after the moves that are done. If it does not apply, nothing changes.
-    fn make(&mut self, mut statement: String) -> io::Result<String> {
-        // In a file, a plain `discard` keeps its earlier meaning.
-        if self.view.lab.is_none()
-            && statement.starts_with("discard ")
-            && !statement.starts_with("discard now ")
-        {
-            statement.insert_str("discard ".len(), "now ");
-        }
+    fn make(&mut self, statement: String) -> io::Result<String> {
+        let statement = if self.view.lab.is_none() { as_played(statement) } else { statement };
         let position = self.view.position.as_ref();
         let position = position.ok_or_else(|| {
             refusal("the run has failed. Change your code and `build`, or go back with `undo`")
@@ -348,6 +342,16 @@ impl Session {
     }
 }
 
+/// Adds the words with which a move of Raft is played. Without them, it keeps the meaning that saved files rely on.
+fn as_played(statement: String) -> String {
+    match statement.split_once(' ') {
+        Some(("discard", message)) if !message.starts_with("now ") => format!("discard now {message}"),
+        // If two replies arrive in one instant, a wrong action after the first leaves no trace in the variables.
+        Some(("sleep", time)) if !time.contains(' ') => format!("{statement} one-by-one"),
+        _ => statement,
+    }
+}
+
 /// The path of the student's own scenario with this name. Returns an error unless the name is plain.
 pub(crate) fn own_scenario(root: &Path, package: Package, name: &str) -> io::Result<PathBuf> {
     let name = name.strip_suffix(".txt").unwrap_or(name);
@@ -370,6 +374,17 @@ fn refusal(why: impl Into<String>) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_move_gets_the_words_of_a_play_once() {
+        for (typed, played) in [
+            ("discard vote 0 -> 1", "discard now vote 0 -> 1"),
+            ("sleep 50ms", "sleep 50ms one-by-one"),
+            ("timeout 0", "timeout 0"),
+        ] {
+            assert_eq!([typed, played].map(|statement| as_played(statement.to_owned())), [played; 2]);
+        }
+    }
 
     #[test]
     fn the_exercises_follow_each_other_as_in_the_manual() {
