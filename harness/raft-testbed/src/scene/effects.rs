@@ -263,7 +263,16 @@ impl<'a> Change<'a> {
                 "服务器 {server} 把服务器 {peer} 的 nextIndex 降到 {next}"
             ));
         }
-        (next == was).then(|| {
+        // A correct leader ignores a rejection that is out of date. One that pipelines lowers nextIndex, sends the
+        // entries, and raises it again, all in one move.
+        let is_confirmed = new.match_index.get(peer).is_some_and(|index| *index >= reply.prev.0);
+        let is_current = reply.prev.0 + 1 == *was && !is_confirmed;
+        let backs_up = |sent: &Message| {
+            let is_earlier =
+                sent.kind == Kind::Snapshot || sent.kind == Kind::Append && sent.prev.0 < reply.prev.0;
+            (sent.from, sent.to) == (server, peer) && is_earlier
+        };
+        (next == was && is_current && !self.beat.sent.iter().any(backs_up)).then(|| {
             both!(
                 "server {server} leaves nextIndex for server {peer} at {next}",
                 "服务器 {server} 没有调整服务器 {peer} 的 nextIndex，它仍是 {next}"
@@ -289,9 +298,10 @@ impl<'a> Change<'a> {
                 "服务器 {server} 安装快照，并交给上层服务"
             )
         } else {
+            // A correct applier may poll, and its clock stands still during a move.
             both!(
-                "server {server} installs the snapshot, but its service does not get it",
-                "服务器 {server} 安装了快照，但上层服务没有收到它"
+                "server {server} installs the snapshot; its service has not received it yet",
+                "服务器 {server} 安装了快照；上层服务还没有收到它"
             )
         };
         let kept = Vec::from_iter(common_indexes(old, new).filter(|at| old.term_at(*at) == new.term_at(*at)));

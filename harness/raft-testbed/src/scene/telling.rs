@@ -374,6 +374,30 @@ mod tests {
         assert_eq!(effects(401), ["server 1 restarts its election timer"]);
     }
 
+    #[test]
+    fn a_leader_leaves_next_index_only_if_it_ignores_a_current_rejection() {
+        let state = |event| {
+            let (next_index, match_index) = (vec![6; 3], vec![2; 3]);
+            let variables =
+                labnode::Variables { current_term: 1, next_index, match_index, ..Default::default() };
+            Some(IdleState { event, values: Values::of(variables).into(), ..IdleState::default() })
+        };
+        let effects = |rejected_after, sent_after| {
+            let mut moves = Moves::new();
+            moves.elect();
+            let reply = message(2, Kind::AppendReply, 0, 1, &[]);
+            let rejection = Message { yes: false, prev: (rejected_after, 1), ..reply };
+            let retry = Message { prev: (sent_after, 1), ..message(3, Kind::Append, 1, 0, &[]) };
+            moves.deliver(&rejection, &[&retry], |_| {});
+            let beat = moves.beats.last_mut().unwrap();
+            (beat.before[1].own, beat.after[1].own) = (state(1), state(2));
+            Vec::from_iter(effects::of_move(beat, Some(1)).into_iter().map(|effect| effect.english))
+        };
+        assert_eq!(effects(5, 5), ["server 1 leaves nextIndex for server 0 at 6"]);
+        assert_eq!(effects(5, 2), [""; 0], "it has backed up");
+        assert_eq!(effects(7, 5), [""; 0], "it had backed up before");
+    }
+
     /// Regression test: a candidate whose `state` was wrong was said to win.
     #[test]
     fn the_answer_of_state_alone_is_no_victory() {
