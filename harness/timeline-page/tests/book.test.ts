@@ -63,6 +63,8 @@ describe("the book", { skip }, () => {
       assert.ok(results.length >= 10 && results[0]!.includes(word), `${word}: ${results[0]}`);
     }
     assert.notDeepEqual((await search("zh/", "快照日志索引"))[1], []);
+    assert.match((await search("zh/", "怎么安装"))[1][0]!, /安装/);
+    assert.match((await search("zh/", "快照熊猫"))[1][0]!, /快照/);
     assert.deepEqual(await search("zh/", "熊猫"), ["没有找到“熊猫”。", []]);
     assert.match((await search("", "elections"))[0], /^\d+ search results/);
   });
@@ -107,6 +109,16 @@ describe("the book", { skip }, () => {
       assert.deepEqual(faults, []);
     });
   }
+
+  test("a tap enlarges a wide drawing on a phone, and the next one shrinks it", async () => {
+    await open("log-replication.html", PHONE);
+    const drawing = page.locator(".drawing.wide").first(), sizes: number[] = [];
+    for (let tap = 0; tap < 2; tap++) {
+      await drawing.click();
+      sizes.push(await drawing.evaluate(block => parseFloat(getComputedStyle(block).fontSize)));
+    }
+    assert.ok(sizes[0]! >= 12 && sizes[1]! < 9, sizes.join());
+  });
 
   test("no text block needs sideways scrolling on a phone", async () => {
     const hasBlocks = (file: string) => /(?<!print)\.html$/.test(file) && readFileSync(`${site}/${file}`, "utf8").includes("language-text");

@@ -1,7 +1,8 @@
 // The search of the Chinese edition.
 //
 // mdbook's index has only words that stand between spaces, but it also has the whole text of each section. So we look
-// for the query in these texts, and leave the search box and the list of results to mdbook.
+// for the query in these texts, and leave the search box and the list of results to mdbook. Pagefind can search Chinese
+// too, but not in a book that is opened from files.
 
 /** @typedef {{ title: string, body: string, breadcrumbs: string }} Section */
 
@@ -9,6 +10,8 @@
 const TITLE_WEIGHT = 20;
 /** The characters that a result shows before and after its first match. */
 const BEFORE = 30, AFTER = 70;
+/** These words make a query a question, and say nothing about its subject. */
+const QUESTION_WORDS = /怎么[办样]?|怎样|如何|为什么|什么是|是?什么/g;
 
 const occurrences = (/** @type {string} */ text, /** @type {string} */ word) => text.toLowerCase().split(word).length - 1;
 
@@ -37,15 +40,21 @@ function sectionsWith(sections, words) {
 }
 
 /**
- * If no section has the query as it was typed, the browser's dictionary splits it into words.
+ * If no section has the query as it was typed, the browser's dictionary splits it into words. If no section has all of
+ * those either, the last words are left out.
  * @param {Record<string, Section>} sections
  * @param {string} query
  */
 function searchChinese(sections, query) {
   const typed = query.toLowerCase(), exact = sectionsWith(sections, typed.split(/\s+/));
   if (exact.length > 0) return exact;
-  const segments = [...new Intl.Segmenter("zh", { granularity: "word" }).segment(typed)];
-  return sectionsWith(sections, segments.filter(({ isWordLike }) => isWordLike).map(({ segment }) => segment));
+  const subject = typed.replace(QUESTION_WORDS, " ");
+  const segments = [...new Intl.Segmenter("zh", { granularity: "word" }).segment(subject)];
+  // In Firefox, `isWordLike` is false for some Chinese words.
+  const words = segments.map(({ segment }) => segment).filter(word => /[\p{Letter}\p{Number}]/u.test(word));
+  // A single character would match unrelated words.
+  while (words.slice(0, -1).join("").length > 1 && sectionsWith(sections, words).length === 0) words.pop();
+  return sectionsWith(sections, words);
 }
 
 /** Runs after mdbook's index has arrived, and before mdbook reads it. */
