@@ -5,7 +5,7 @@
 # function `check_page`, and the comment above it is its help. Options are environment variables, because Make exports
 # those of its command line.
 
-: "${CARGO:=cargo}" "${CHROMIUM:=chromium}"
+: "${CARGO:=cargo}" "${CHROMIUM:=chromium}" "${FIREFOX:=firefox}"
 
 # tool PACKAGE ARGUMENT..: runs a program of ours, built without optimisation.
 tool() {

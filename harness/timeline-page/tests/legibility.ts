@@ -4,7 +4,7 @@ import type { AxeResults } from "axe-core";
 import type { Frame, Page } from "playwright-core";
 
 /** Runs in the page. Returns a sentence for each text that overlaps another, leaves its box, or is cut. */
-function findIllegible(): string[] {
+export function findIllegible(): string[] {
   /** The boxes that must contain their text. */
   const BOXES = ".cell, .snapshot, .node, .token, .note, .message, .client, .team, .holding, .disc, .slot, button";
   /** These lie above the page on purpose, or are only for screen readers. */
@@ -77,8 +77,8 @@ export const hiddenLogs = (page: Page): Promise<string[]> => page.locator(".boar
   .filter(row => row.getBoundingClientRect().bottom > row.closest(".board")!.getBoundingClientRect().bottom)
   .map(row => row.querySelector(".label")!.textContent!));
 
-/** The servers, clerks, logs and marks of a lesson's picture that are not wholly on the screen, or lie under something else. */
-export const hiddenParts = (page: Page | Frame): Promise<string[]> => page.locator(".board").evaluate(board => {
+/** Runs in the page. Returns the servers, clerks, logs and marks that are partly off the screen, or covered. */
+export function findHidden(board: Element): string[] {
   const isSeen = (part: Element): boolean => {
     const { left, right, top, bottom } = part.getBoundingClientRect();
     return [top + 1, bottom - 1].every(y => board.contains(document.elementFromPoint((left + right) / 2, y)));
@@ -86,7 +86,9 @@ export const hiddenParts = (page: Page | Frame): Promise<string[]> => page.locat
   const parts = [...board.querySelectorAll(".node, .team, .client, .note, .grid .server")];
   const lacksLabel = board.querySelector(".node.faulty") !== null && board.querySelector(".note.wrong") === null;
   return [...parts.filter(part => !isSeen(part)).map(part => `"${part.textContent}" is hidden`), ...lacksLabel ? ["the mark has no label"] : []];
-});
+}
+
+export const hiddenParts = (page: Page | Frame): Promise<string[]> => page.locator(".board").evaluate(findHidden);
 
 const AXE = readFileSync("node_modules/axe-core/axe.min.js", "utf8");
 
