@@ -70,7 +70,7 @@ export const SERVICE: Record<string, string> = {
   "dashed: not known to be committed": "虚线：尚不知已提交",
   "bar above: in a snapshot": "顶部色条：在快照中",
   "Configurations": "配置",
-  "the group of each shard · bold: changed": "每个分片所属的组 · 粗体：有变化",
+  "the group of each shard, as first answered · bold: changed": "第一次回答中每个分片所属的组 · 粗体：有变化",
   "number": "编号",
   "What the clerks saw": "clerk 看到了什么",
   "in order of time, not to scale": "按时间先后，不按比例",

@@ -6,7 +6,7 @@ import { type Point, between } from "../scene/space.ts";
 import { type Call, type Way, partition } from "./calls.ts";
 
 /** The distance between two arrows at a client and at a server, and the height of an arc between groups, in pixels. */
-const AT_CLIENT = 20, AT_SERVER = 8, ARC = 30;
+const AT_CLIENT = 20, AT_SERVER = 8, ARC = 20;
 
 /** A curve with one control point. */
 type Curve = [from: Point, control: Point, to: Point];

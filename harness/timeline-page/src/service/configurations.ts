@@ -1,4 +1,5 @@
-// The configurations that the test has seen, each with the owner of every shard.
+// The configurations that the test has seen, each with the owner of every shard. A later answer for the same number may
+// differ, if the replicas disagree.
 import { type Child, h } from "../dom.ts";
 import { tr } from "../language.ts";
 import type { Run } from "../model.ts";
@@ -18,7 +19,7 @@ export function configurations(run: Run, step: number): Child[] {
     }));
   const rows = changes.filter(at => at <= step).sort((a, b) => a - b).slice(-ROWS_MAX).map(row);
   return shards.length === 0 || rows.length === 0 ? [] : [
-    h("h2", {}, tr`Configurations`, h("small", {}, tr`the group of each shard \u00b7 bold: changed`)),
+    h("h2", {}, tr`Configurations`, h("small", {}, tr`the group of each shard, as first answered \u00b7 bold: changed`)),
     h("table", { class: "configurations" },
       h("tr", {}, h("th", { scope: "col" }, tr`number`), ...shards.map(shard => h("th", { scope: "col" }, `${shard}`))), ...rows),
   ];
