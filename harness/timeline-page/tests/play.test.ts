@@ -349,10 +349,8 @@ describe("cargo lab play", { skip }, () => {
       for (const earlier of [copy, "duplicate vote 0 -> 2"]) {
         assert.equal(/fails/.test(await sentence(earlier, deliver, discardReply)), earlier !== copy, earlier);
       }
-      for (const meanwhile of ["restart 0", "sleep 8s"]) {
-        const text = await sentence(deliver, "delay vote-reply 1 -> 0", meanwhile, discardReply);
-        assert.match(text, /The network drops 1's reply/, meanwhile);
-      }
+      const afterTimeout = await sentence(deliver, "delay vote-reply 1 -> 0", "sleep 8s", discardReply);
+      assert.match(afterTimeout, /The network drops 1's reply/);
     }));
 
   test("the animation makes moves until it is stopped", () => playing([], async page => {

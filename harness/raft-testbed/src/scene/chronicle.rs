@@ -250,18 +250,16 @@ impl Marks {
 
 /// The RPC of a move's message, from its request to the end of the move. It may be older than the first move.
 fn rpc_of(message: &Message, events: &Events, Range { start, end }: Range<Moment>) -> Rpc {
-    let (mut rpc, [caller, _]) = (Rpc::default(), message.ends_of_call());
+    let mut rpc = Rpc::default();
     for event in events.kept().rev().filter(|event| event.number < end.event) {
-        match &event.what {
-            EventKind::Crash { life, .. } if life.server == caller => rpc.may_be_over = true,
-            EventKind::Message(moved) if moved.call == message.call => {
-                rpc.has_copies |= matches!(moved.step, Step::Duplicated { .. });
-                if moved.step == Step::Sent && !moved.is_reply {
-                    rpc.may_be_over |= event.at + NetworkOptions::default().call_timeout <= start.at;
-                    break;
-                }
-            }
-            _ => {}
+        let EventKind::Message(moved) = &event.what else { continue };
+        if moved.call != message.call {
+            continue;
+        }
+        rpc.has_copies |= matches!(moved.step, Step::Duplicated { .. });
+        if moved.step == Step::Sent && !moved.is_reply {
+            rpc.may_be_over = event.at + NetworkOptions::default().call_timeout <= start.at;
+            break;
         }
     }
     rpc

@@ -43,7 +43,7 @@ pub(super) struct Observed {
 pub(super) struct Rpc {
     /// Whether the network has copied its request or a reply.
     pub(super) has_copies: bool,
-    /// Whether it may have ended already, by its timeout or by a crash of its caller.
+    /// Whether it is old enough to have timed out.
     pub(super) may_be_over: bool,
 }
 
