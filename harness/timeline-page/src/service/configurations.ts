@@ -19,7 +19,8 @@ export function configurations(run: Run, step: number): Child[] {
     }));
   const rows = changes.filter(at => at <= step).sort((a, b) => a - b).slice(-ROWS_MAX).map(row);
   return shards.length === 0 || rows.length === 0 ? [] : [
-    h("h2", {}, tr`Configurations`, h("small", {}, tr`the group of each shard, as first answered \u00b7 bold: changed`)),
+    h("h2", {}, tr`Configurations`,
+      h("small", {}, tr`the group of each shard, as first answered \u00b7 bold: changed`)),
     h("table", { class: "configurations" },
       h("tr", {}, h("th", { scope: "col" }, tr`number`), ...shards.map(shard => h("th", { scope: "col" }, `${shard}`))), ...rows),
   ];
