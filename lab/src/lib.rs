@@ -24,7 +24,7 @@
 //! closed.
 //!
 //! `commands` has a module for each command. `tracking` has the saved results of tests, and the step at which a student
-//! is. Whatever the grader needs too is in [`lab_core`].
+//! is. [`lab_core`] has the code that the grader needs too.
 #![forbid(unsafe_code)]
 
 mod commands;

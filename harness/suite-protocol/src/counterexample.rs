@@ -21,7 +21,7 @@ pub const LAST_COUNTEREXAMPLE: &str = "last-story.txt";
 
 /// The labs of Raft whose failures have counterexamples, from the first to the last.
 pub const LABS: [&str; 4] = ["2A", "2B", "2C", "2D"];
-/// What a terminal shows during a search, which may take a minute on a busy machine.
+/// The notice on a terminal during a search, which may take a minute on a busy machine.
 pub const SEARCHING: &str = "searching for a counterexample";
 /// The command that opens the last counterexample that was shown.
 pub const PLAY_LAST: &str = "cargo lab play --counterexample";

@@ -1,5 +1,5 @@
-//! What `cargo lab` and the grader share, so that home and grade agree: the course, the engine that runs its suites,
-//! the policy and the points.
+//! The course, the engine that runs its suites, the policy and the points. `cargo lab` and the grader share this code,
+//! so that home and grade agree.
 //!
 //! The folders are layers, and each uses only those below it.
 //!
@@ -10,7 +10,7 @@
 //! | [`engine`] | finds and builds suites, and runs their seeds in several processes at a time |
 //! | [`outcome`] | the result of a run, and what the runs of a test add up to |
 //! | [`course`], [`starter`], [`version`] | labs, steps and tests; the students' tree; its release |
-//! | [`terminal`], [`system`] | progress display and line breaks; files, processes, containers, signals and exit codes |
+//! | [`terminal`], [`system`] | progress display and line breaks; files, processes, containers and signals |
 #![forbid(unsafe_code)]
 
 pub mod course;

@@ -75,8 +75,8 @@ pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
     }
 }
 
-/// The stored results of all tests, by their [unique names](lab_core::engine::workspace::unique_name). A short name, as in
-/// a step, asks for the results of all the course's tests that share it.
+/// The stored results of all tests, by their [unique names](lab_core::engine::workspace::unique_name). A short name,
+/// as in a step, asks for the results of all the course's tests that share it.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
     tests: BTreeMap<String, Known>,

@@ -196,8 +196,9 @@ impl StepOrder {
         language: Language,
     ) -> Option<String> {
         let graded = self.all().filter(|at| self.lab(*at).is_graded());
-        let left =
-            graded.map(|at| (at, self.done(at, progress, sources))).filter(|it| it.1 != StepState::Done);
+        let left = graded
+            .map(|at| (at, self.done(at, progress, sources)))
+            .filter(|(_, state)| *state != StepState::Done);
         let (at, done) = left.min_by_key(|(_, done)| *done == StepState::Stale)?;
         let (english, chinese) = match done {
             StepState::Stale if self.has_skipped_test(at, progress) => {

@@ -38,7 +38,7 @@ pub(super) struct Observed {
     pub(super) rpc: Rpc,
 }
 
-/// What has happened to an RPC so far. It decides what follows if one of its messages is dropped.
+/// The state of an RPC, which decides the effect of dropping one of its messages.
 #[derive(Default)]
 pub(super) struct Rpc {
     /// Whether the network has copied its request or a reply.
@@ -263,8 +263,8 @@ impl<'a> Change<'a> {
                 "服务器 {server} 把服务器 {peer} 的 nextIndex 降到 {next}"
             ));
         }
-        // A correct leader ignores a rejection that is out of date. One that pipelines lowers nextIndex, sends the
-        // entries, and raises it again, all in one move.
+        // A correct leader ignores a rejection that is out of date. A pipelining leader lowers nextIndex, sends
+        // the entries, and raises it again, all in one move.
         let is_confirmed = new.match_index.get(peer).is_some_and(|index| *index >= reply.prev.0);
         let is_current = reply.prev.0 + 1 == *was && !is_confirmed;
         let backs_up = |sent: &Message| {

@@ -1,7 +1,7 @@
 //! The runs: a [`session`] takes a submission through intake and sandbox, runs its tests, and fills in its [`results`].
 //!
-//! 1. [`lab_core::engine::protocol`] runs each test in a sandbox over its seeds, each seed in a process of its own. Verdicts
-//!    come back over a socket that the student's code cannot access. They are marked with a random number for
+//! 1. [`lab_core::engine::protocol`] runs each test in a sandbox over its seeds, each seed in a process of its own.
+//!    Verdicts come back over a socket that the student's code cannot access. They are marked with a random number for
 //!    this test, and without the end message none of them counts. No verdict comes from standard output.
 //!    [`rounds`] orders the runs, so that a shortage of time loses secret seeds and no tests. A test ends with its
 //!    first [runaway run](suite_protocol::channel::Runaways), and passes the loops that it has found on to the next.

@@ -15,7 +15,7 @@ use crate::sim::scheduler::{Scheduler, State, Waiting};
 
 /// The name of a node, and the time that its stalls must span to be recorded.
 static WANTED_STALLS: OnceLock<(String, Duration)> = OnceLock::new();
-/// Only the holder of the baton locks it during the run. It may be stopped for good, so nobody waits for this lock.
+/// During the run, only the running thread locks this. That thread may be stopped for good, so use `try_lock`.
 static STALLS: Mutex<Vec<Stall>> = Mutex::new(Vec::new());
 
 pub(crate) fn record_stalls(node: &str, at: Duration) {

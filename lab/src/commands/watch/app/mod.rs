@@ -216,7 +216,7 @@ impl App {
 
     /// Whether all steps of a lab have passed with the current sources.
     pub(crate) fn is_lab_done(&self, at: At) -> bool {
-        self.course.all().filter(|it| it.lab == at.lab).all(|it| self.done(it) == StepState::Done)
+        self.course.all().filter(|step| step.lab == at.lab).all(|step| self.done(step) == StepState::Done)
     }
 
     /// Whether there are no known errors, failures or messages.
