@@ -13,7 +13,6 @@
 //! names that thread.
 
 use std::io;
-use std::ops::Range;
 use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
@@ -51,26 +50,6 @@ where
 /// while a thread stalls, and zero if none has.
 pub fn last_stall_end() -> Duration {
     platform::last_stall_end()
-}
-
-/// A [stall](Node::set_stalls) that has ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stall {
-    /// The thread, with the stack at which it stood still.
-    pub thread: ThreadDump,
-    /// The [times](crate::now) at which it stopped and went on.
-    pub during: Range<Duration>,
-}
-
-/// Records the stalls that begin before the [time](crate::now) `at` and end after it, on the nodes with this name. This
-/// does not change the run. Call it before the run. Only the first call in a process has an effect.
-pub fn record_stalls(node: &str, at: Duration) {
-    platform::record_stalls(node, at);
-}
-
-/// The [recorded](record_stalls) stalls in the order of their ends, once the run is over.
-pub fn recorded_stalls() -> Vec<Stall> {
-    platform::recorded_stalls()
 }
 
 /// Lets no further [stall](Node::set_stalls) take time, on any node, until the result is dropped.

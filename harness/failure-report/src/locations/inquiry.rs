@@ -1,7 +1,6 @@
 //! [`Inquiry`]: what one run of a failure asks the next one to record.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use test_cluster::events::Values;
@@ -16,8 +15,6 @@ pub(super) struct Inquiry {
     /// Record where these threads wait in the end.
     pub(super) threads: Threads,
     pub(super) watchpoint: Option<Watchpoint>,
-    /// Record the stalls of this server that span this time.
-    pub(super) stalls: Option<(usize, Duration)>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

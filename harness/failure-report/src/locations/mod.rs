@@ -20,7 +20,6 @@ mod moves;
 mod recording;
 mod sources;
 mod stages;
-mod stalls;
 mod stops;
 mod waits;
 
@@ -51,7 +50,6 @@ pub(crate) use moves::ExecutedCode;
 use recording::Recording;
 pub(crate) use recording::demanded_check;
 pub use recording::{attach, begin, finish};
-use stalls::Race;
 use stops::{lines_of, stops};
 
 /// More locations would not be read.
@@ -73,8 +71,6 @@ pub(crate) struct Locations {
     listed: Option<&'static str>,
     /// A row for each line at which threads wait, rare lines first.
     pub(crate) waits: Vec<String>,
-    /// Without a finding: a sentence for each thread that stood still when its server began to contradict itself.
-    pub(crate) stalls: Vec<String>,
     /// In a counterexample, the code that ran in each move.
     pub(crate) executed: Vec<ExecutedCode>,
     /// The lines of two handlers that ran at the same time, if the failure is about both results.
@@ -126,7 +122,6 @@ impl Locations {
                         is_hang(failure) || !suspected_operations(failure, events).is_empty()
                     })
             };
-            let race = failure.filter(|_| record.has_stalls).and_then(|failure| Race::of(failure, events));
             let needed = match lead {
                 _ if variables == Variables::Unread && (is_offered || has_requests()) => {
                     Inquiry { variables: Variables::Read, ..Inquiry::default() }
@@ -138,7 +133,7 @@ impl Locations {
                 None if failure.is_some_and(is_hang) => {
                     Inquiry { variables, threads: Threads::All, ..Inquiry::default() }
                 }
-                None => Inquiry { stalls: race.as_ref().map(Race::begin), ..recording.request.clone() },
+                None => recording.request.clone(),
             };
             let is_of_raft =
                 events.before().cast.is_none() && RAFT_FILES.iter().any(|file| Path::new(file).exists());
@@ -169,9 +164,6 @@ impl Locations {
                     let call = ExecutedCall::of(&last, sources, found.line, moment, events);
                     stops.insert(0, CodeLocation { call, ..CodeLocation::at(sources, found) });
                 }
-            }
-            if let Some(race) = race {
-                locations.stalls = race.rows(&labsim::node::recorded_stalls(), &mut recording.sources);
             }
             (locations.findings, locations.is_long) = (findings, events.get(0).is_none());
         }
@@ -333,7 +325,7 @@ impl Locations {
         }
     }
 
-    /// One location. Without one, the functions that ran, or the lines at which threads stood still or wait.
+    /// One location. Without one, the functions that ran, or the lines at which threads wait.
     fn code(&self) -> Vec<String> {
         let list = |heading: String, rows: &mut dyn Iterator<Item = String>| {
             [heading].into_iter().chain(rows.take(LISTED).map(|row| format!("  {row}"))).collect()
@@ -348,7 +340,6 @@ impl Locations {
                 list(format!("these functions {occasion}:"), &mut self.all.iter().map(row))
             }
             (Some(location), ..) => vec![location.to_string()],
-            (None, ..) if !self.stalls.is_empty() => self.stalls.iter().take(LISTED).cloned().collect(),
             (None, ..) if !self.waits.is_empty() => {
                 list("threads wait at:".to_owned(), &mut self.waits.iter().cloned())
             }

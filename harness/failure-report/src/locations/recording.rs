@@ -54,9 +54,6 @@ pub fn begin() {
     let mut recording = Recording::new();
     let first = if recording.follows_moves() { 0 } else { recording.request.lines.start };
     let Recording { request, sources, lack, .. } = &mut recording;
-    if let Some((server, at)) = request.stalls {
-        labsim::node::record_stalls(&Endpoint::Server(server).to_string(), at);
-    }
     if !request.lines.is_empty() {
         let mut wanted = |path: &_| sources.open(path).map(|file| (file, sources.statements(file)));
         *lack = coverage::follow(&mut wanted, first..request.lines.end, |lines| {

@@ -20,7 +20,6 @@ pub(crate) fn text(locations: &Locations, style: Style) -> String {
         lines.push("threads wait at:".to_owned());
         lines.extend(locations.waits.iter().map(|row| format!("  {row}")));
     }
-    lines.extend(locations.stalls.iter().cloned());
     lines.extend(locations.lack.iter().map(|note| format!("note: {note}")));
     lines.iter().map(|line| style.wrap(line, 6) + "\n").collect()
 }

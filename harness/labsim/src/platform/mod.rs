@@ -39,7 +39,6 @@ pub(crate) use {
     run::{debugged, run, unsupported},
     runtime::coverage,
     runtime::debugger::mark,
-    runtime::diagnosis::{record_stalls, recorded_stalls},
     runtime::sampling,
     runtime::scope::*,
     what_if::what_if,

@@ -128,12 +128,6 @@ pub(crate) fn last_stall_end() -> Duration {
     Duration::ZERO
 }
 
-pub(crate) fn record_stalls(_node: &str, _at: Duration) {}
-
-pub(crate) fn recorded_stalls() -> Vec<crate::node::Stall> {
-    Vec::new()
-}
-
 pub(crate) fn add_stall_suspensions(_change: i32) {}
 
 pub(crate) fn set_node_late_timeouts(_node: u32, _max: Duration) {}

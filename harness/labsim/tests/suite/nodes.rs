@@ -281,24 +281,6 @@ fn a_thread_that_stalls_loses_time_between_any_two_steps() {
     );
 }
 
-#[test]
-fn only_the_stalls_of_the_wanted_node_and_time_are_recorded() {
-    Test::new("nodes::only_the_stalls_of_the_wanted_node_and_time_are_recorded").runs(1).run(|_: RunInfo| {
-        let at = labsim::now() + ms(20);
-        labsim::node::record_stalls("wanted", at);
-        let threads = ["wanted", "other"].map(|name| {
-            let node = Node::new(name);
-            node.set_stalls(1, ms(5));
-            node.spawn("steps".into(), || (0..1000).for_each(|_| labsim::preemption_point())).unwrap()
-        });
-        threads.into_iter().for_each(|thread| thread.join().unwrap());
-        let [stall] = &labsim::node::recorded_stalls()[..] else { panic!("one stall spans that time") };
-        assert!(stall.during.contains(&at) && stall.thread.node == "wanted", "{stall:?}");
-        assert!(stall.thread.stack.iter().any(|frame| frame.contains("nodes")), "{stall:?}");
-        String::new()
-    });
-}
-
 /// The thread makes no call between the two holds that the simulation sees. Other threads could not run
 /// there, and this bug was never found.
 #[test]

@@ -2,49 +2,14 @@
 
 use std::backtrace::Backtrace;
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use super::state::{Runtime, Waits};
-use crate::node::Stall;
 use crate::platform::os::backtrace::{at_bucket_lock, at_lock, user_frames};
 use crate::platform::os::lock_layout::{LockWait, SlowPath, is_known_record};
 use crate::sim::ids::{Nanos, ThreadId};
 use crate::sim::report::ThreadDump;
 use crate::sim::scheduler::{Scheduler, State, Waiting};
-
-/// The name of a node, and the time that its stalls must span to be recorded.
-static WANTED_STALLS: OnceLock<(String, Duration)> = OnceLock::new();
-/// During the run, only the running thread locks this. That thread may be stopped for good, so use `try_lock`.
-static STALLS: Mutex<Vec<Stall>> = Mutex::new(Vec::new());
-
-pub(crate) fn record_stalls(node: &str, at: Duration) {
-    WANTED_STALLS.get_or_init(|| (node.to_owned(), at));
-}
-
-pub(crate) fn recorded_stalls() -> Vec<Stall> {
-    STALLS.try_lock().map(|stalls| stalls.clone()).unwrap_or_default()
-}
-
-/// The present time, if stalls are recorded and the running thread has just begun one.
-pub(super) fn stall_begun(runtime: &Runtime, me: ThreadId) -> Option<Nanos> {
-    WANTED_STALLS.get()?;
-    let scheduler = runtime.scheduler.borrow();
-    matches!(scheduler.thread(me).state, State::Waiting(Waiting { stalled: true, .. }))
-        .then(|| scheduler.now())
-}
-
-/// Records the stall from which the running thread has just returned, if it is wanted.
-pub(super) fn stall_ended(runtime: &Runtime, me: ThreadId, since: Nanos) {
-    let (Some((node, at)), Ok(mut stalls)) = (WANTED_STALLS.get(), STALLS.try_lock()) else { return };
-    let scheduler = runtime.scheduler.borrow();
-    let during = Duration::from_nanos(since)..Duration::from_nanos(scheduler.now());
-    let is_its = scheduler.node(scheduler.thread(me).node).name == *node;
-    drop(scheduler);
-    if is_its && during.start < *at && *at < during.end && runtime.end_of_copy.get().is_none() {
-        stalls.push(Stall { thread: dump(runtime, me, Some(&Backtrace::force_capture())), during });
-    }
-}
 
 /// The thread that holds the lock that the thread with this stack waits for. Of several readers, it is the
 /// thread itself if possible, or else one that waits for a lock too.

@@ -263,15 +263,11 @@ impl Inside {
 
     /// Resumes the thread that the scheduler selects. Returns on this thread's next turn.
     fn switch(&self) {
-        let stall = diagnosis::stall_begun(self.runtime(), self.thread.id);
         let next = self.next();
         if next.id != self.thread.id {
             self.thread.carrier.baton.pass(self.runtime().kind, &next.carrier.baton);
         }
         self.resumed();
-        if let Some(since) = stall {
-            diagnosis::stall_ended(self.runtime(), self.thread.id, since);
-        }
     }
 
     fn next(&self) -> &'static Thread {
