@@ -246,6 +246,9 @@ fn own_vote_missing(step: &Step<'_>) -> Option<Wrong> {
     if !step.stands || step.known.stood != term {
         return None; // No election of the current term begins in this step.
     }
+    if step.sent.iter().any(|reply| reply.is_vote() && Some(reply.peer()) == vote) {
+        return None; // A stalled handler has replied in this step too, and may have overwritten the own vote.
+    }
     (vote != Some(step.me) && !step.is_vote_spare()).then(|| Wrong {
         origin: step.write(Variable::Term, WriteFault::Nearby),
         action: format!("asked for votes in term {term} with voted_for {vote:?}"),
