@@ -69,6 +69,7 @@ impl<'a> Bench<'a> {
             Some(rule) => format!("without-{rule}"),
             None if args.pairs => "pairs".to_owned(),
             None if args.generated => "generated".to_owned(),
+            None if args.sample.is_some() => "sample".to_owned(),
             None => "matrix".to_owned(),
         };
         let results = out.join(name);

@@ -229,7 +229,8 @@ fn a_sample_begins_with_the_known_killer_and_stops_at_its_failure() {
     put(root, "docs/kill-matrix.csv", &matrix.replace("first_2A", "second_2A"));
 
     run(root, 0, &["--sample", "9", "--control", "0"]);
-    let json: serde_json::Value = serde_json::from_str(&file(root, "target/mutants/matrix.json")).unwrap();
+    assert_says(&run(root, 0, &["--control", "0"]), &["1 of 1 are known already"]);
+    let json: serde_json::Value = serde_json::from_str(&file(root, "target/mutants/sample.json")).unwrap();
     let kills = json["mutants"][0]["result"]["done"]["labs"][0]["kills"].as_array().unwrap();
     assert_eq!(Vec::from_iter(kills.iter().map(|kill| &kill["test"])), ["lab::second_2A"]);
 
