@@ -185,9 +185,12 @@ fn the_first_failure_is_announced_and_the_shortest_run_is_reported_last() {
     assert!(errors.contains("bad_odd FAILED: it is odd\n"), "{errors}");
     let (tests, closing) = out.split_once("\ntest result: FAILED").unwrap();
     assert!(!tests.contains("recorded: "), "{out}");
-    let report = "2 tests failed, with 1 kind of failure\n\n==== kind 1, in 2 tests ====\n\
-                  recorded: [true, false]\nnext: ";
-    assert!(closing.contains(report) && closing.ends_with("--exact bad_odd_again\n"), "{out}");
+    let heading = "2 tests failed, with 1 kind of failure\n\n==== kind 1, in 2 tests ====\n\
+                  bad_odd_again: FAILED with seed ";
+    let (_, rest) = closing.split_once(heading).expect(&out);
+    let (_seed, report) = rest.split_once('\n').unwrap();
+    assert!(report.starts_with("recorded: [true, false]\nnext: "), "{out}");
+    assert!(report.ends_with("--exact bad_odd_again\n"), "{out}");
 }
 
 #[test]
@@ -291,7 +294,8 @@ fn the_clearest_kind_leads() {
             (&["bad_kind_"], "bad_kind_with_cause: None"),
         ] {
             let [out, _] = output_of(tests);
-            assert!(out.contains(&format!("==== kind 1, in 1 test ====\n{first}\n")), "{out}");
+            let (_, report) = out.split_once("==== kind 1, in 1 test ====\n").unwrap();
+            assert_eq!(report.lines().nth(1), Some(first), "{out}");
         }
     }
 }

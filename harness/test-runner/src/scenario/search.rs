@@ -179,15 +179,15 @@ fn counterexample(target: &FailedRun, Candidate { examined, is_reliable }: Candi
     let Examined { scenario, moves, servers, run, is_same } = examined;
     let servers = servers.map(|servers| format!(" with {servers} servers")).unwrap_or_default();
     let likeness = if is_same { likeness(target, &run) } else { "also found, another failure" };
-    let title = format!("{likeness} in {}{servers}", count(moves, "move"));
-    let heading = format!("{title}{}:", if is_reliable { "" } else { UNRELIABLE });
+    let caveat = if is_reliable { "" } else { UNRELIABLE };
+    let heading = format!("{likeness} in {}{servers}{caveat}:", count(moves, "move"));
     let FailedRun {
         fault: Fault { headline, diagnosis, .. },
         chronicle: Chronicle { told, brief, .. },
         log,
         ..
     } = run;
-    let moves = [vec![format!("{title}:")], brief.unwrap_or_else(|| told.clone())].concat();
+    let moves = [vec![heading.clone()], brief.unwrap_or_else(|| told.clone())].concat();
     let failure = diagnosis.statement.is_none().then_some(headline);
     let lines = [heading].into_iter().chain(told).chain(failure).chain(diagnosis.below_moves());
     Counterexample { is_same, text: lines.map(|line| line + "\n").collect(), scenario, moves, diagnosis, log }
