@@ -28,6 +28,7 @@ const CODE: &str = r##"pub fn behave(test: &str, seed: u64) -> (u64, String) {
         for name in [&*format!("lab.c_3A-seed-{seed}.story.txt"), "last-story.txt"] {
             std::fs::write(reports.join(name), "# in 1 move:\nlab 3A\nappend A k x and drop reply\n").unwrap();
         }
+        return (1, "x is there twice\nthe first screen".to_owned());
     }
     (1, "x is there twice".to_owned())
 }
@@ -120,7 +121,7 @@ fn each_command_shows_the_failure_before_it_searches() {
     for (line, search, result) in [
         ("run 3A --first-seed 1", "---- ", "next: cargo lab play --counterexample"),
         ("stress 3A --seeds 2", "---- ", "next: cargo lab play --counterexample"),
-        ("watch 3A --once", "in 1 move:", "timeline "),
+        ("watch 3A --once", "the first screen", "timeline "),
         ("simplify c_3A 1 --save twice", "---- ", "Saved as kvraft/scenarios/twice.txt"),
     ] {
         let said = screen(root, line, "");

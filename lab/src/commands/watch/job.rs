@@ -108,6 +108,13 @@ pub(crate) struct FailedTest {
 }
 
 impl FailedTest {
+    /// The first screen of the report, as `cargo test` shows it. `None` until the run has been recorded.
+    pub(crate) fn first_screen(&self) -> Option<String> {
+        let recorded = self.recorded.as_ref().filter(|run| matches!(run.verdict, TestVerdict::Failed(_)))?;
+        // A small screen has no room for empty lines.
+        Some(recorded.report_text().trim_start().replace("\n\n", "\n")).filter(|text| !text.is_empty())
+    }
+
     pub(crate) fn inspect_advice(&self) -> Option<&InspectAdvice> {
         self.recorded.as_ref()?.located.diagnosis.advice.as_ref()
     }

@@ -7,7 +7,6 @@ use crate::tracking::step_order::{At, StepState};
 use lab_core::course::steps::Language;
 use lab_core::engine::time::Time;
 use lab_core::outcome::tally::FirstFailure;
-use lab_core::outcome::verdict::TestVerdict;
 use lab_core::terminal::markdown::lay_out;
 use lab_core::terminal::text::{counted, cut, padded, wrap};
 use unicode_width::UnicodeWidthStr as _;
@@ -113,7 +112,7 @@ fn headline(app: &App, at: At, width: usize) -> Vec<Line> {
     };
     let test = failed_with(&report.test, report.first.failure.seed, app.language) + known;
     let is_explained = app.explanation_of(at).is_some();
-    let first_line = (is_explained || first_screen(report).is_none()).then(|| split_headline(report).0);
+    let first_line = (is_explained || report.first_screen().is_none()).then(|| split_headline(report).0);
     let styled = |style, text| wrap(text, width).into_iter().map(move |text| Line { style, text });
     let advice = report.inspect_advice().filter(|_| !is_explained);
     let advice = advice.map(|advice| inspect_advice::for_screen(advice, app.language, width));
@@ -299,7 +298,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         return lines;
     }
     if let Some(report) = app.report(at) {
-        match first_screen(report) {
+        match report.first_screen() {
             Some(screen) => add(Style::Plain, &screen),
             None => add(Style::Plain, split_headline(report).1),
         }
@@ -390,13 +389,6 @@ fn without_links(text: &str, guides: &str) -> String {
     plain
 }
 
-/// The first screen of the report, as `cargo test` shows it. `None` until the run has been recorded.
-fn first_screen(report: &FailedTest) -> Option<String> {
-    let recorded = report.recorded.as_ref().filter(|it| matches!(it.verdict, TestVerdict::Failed(_)))?;
-    // A small screen has no room for empty lines.
-    Some(recorded.report_text().trim_start().replace("\n\n", "\n")).filter(|text| !text.is_empty())
-}
-
 /// Where to continue after a failure: the rule, its lesson, the location in the code, and the replay command.
 fn about(app: &App, report: &FailedTest) -> String {
     let language = app.language;
@@ -423,6 +415,7 @@ mod tests {
     use lab_core::engine::recorded_run::Recorded;
     use lab_core::outcome::locations::LogLine;
     use lab_core::outcome::run::FinishedRun;
+    use lab_core::outcome::verdict::TestVerdict;
 
     use super::*;
     use crate::tracking::step_order::StepOrder;

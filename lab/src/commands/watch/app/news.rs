@@ -10,7 +10,6 @@ use lab_core::engine::workspace::short_name;
 use lab_core::outcome::tally::FirstFailure;
 use lab_core::outcome::verdict::FailedSeed;
 use lab_core::outcome::warnings::RelaxedCheck;
-use suite_protocol::counterexample::Counterexample;
 
 use super::{App, ShownFailure};
 use crate::commands::play::CounterexampleVerdict;
@@ -158,18 +157,15 @@ impl App {
                         Some(format!("FAILED  {test} with seed {}\n{}", failure.seed, text.trim()))
                     }
                     Some(recorded) => {
-                        let counterexample = recorded
-                            .counterexample
-                            .as_ref()
-                            .map(|counterexample| Counterexample::text_in(&counterexample.file));
-                        if counterexample.is_some() {
+                        if recorded.counterexample.is_some() {
                             (self.counterexample, self.counterexample_news) =
                                 (Some(CounterexampleVerdict::Fails), None);
                         }
                         let page = recorded.page.as_ref().map(|page| format!("timeline {}", page.display()));
                         let advice = report.inspect_advice();
                         let advice = advice.map(|advice| inspect_advice::text(advice, self.language) + "\n");
-                        page.map(|page| String::from_iter(advice.into_iter().chain(counterexample)) + &page)
+                        let screen = report.first_screen().map(|screen| screen.trim_end().to_owned() + "\n");
+                        page.map(|page| String::from_iter(advice.into_iter().chain(screen)) + &page)
                     }
                 };
                 self.reports.insert(report.test.clone(), *report);
