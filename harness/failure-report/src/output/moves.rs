@@ -50,12 +50,13 @@ fn complete(moves: &mut [NarratedMove], events: &Events, lead: Option<&Finding>)
 }
 
 /// The moves for a first screen, with the effects of the decisive one. A diagnosis tells what the servers did, so only
-/// the result that a new clerk would get is then left to say.
+/// the result that a new clerk would get is then left to say, if the move has changed it.
 fn brief(moves: &[NarratedMove], lead: Option<&Finding>) -> Vec<String> {
-    lines(moves, &|position| match &moves[position] {
-        made if !made.is_decisive => Vec::new(),
-        _ if lead.and_then(Finding::headline).is_some() => readings::changes(moves, position),
-        made => made.effects.clone(),
+    let has_diagnosis = lead.and_then(Finding::headline).is_some();
+    lines(moves, &|position| match (&moves[position], readings::changes(moves, position)) {
+        (made, _) if !made.is_decisive => Vec::new(),
+        (_, changes) if has_diagnosis && !changes.is_empty() => changes,
+        (made, _) => made.effects.clone(),
     })
 }
 

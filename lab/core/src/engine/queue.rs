@@ -32,7 +32,7 @@ const SLOW_MAX: u32 = 4;
 pub enum Stop {
     /// Never, because the tests are scored.
     Never,
-    /// After [`SLOW_MAX`] slow failures with one symptom.
+    /// After `SLOW_MAX` slow failures with one symptom.
     AfterSlowFailures,
     AtFirstFailure,
 }

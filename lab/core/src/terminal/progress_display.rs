@@ -60,7 +60,7 @@ impl Board {
         }
     }
 
-    /// Shows the progress of all tests together. Without a terminal, prints it every [`PLAIN_EVERY`].
+    /// Shows the progress of all tests together. Without a terminal, prints it every `PLAIN_EVERY`.
     pub fn whole(&mut self, how: impl FnOnce() -> String) {
         match &self.live {
             Some(live) => live.whole.set_message(how()),
