@@ -38,8 +38,10 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use lab_core::engine::workspace::tree_around;
+// For the program `lab`. In the crate for a registry, programs can import only this library.
+pub use lab_core::system;
 use lab_core::system::exit::end;
-use lab_core::{system, version};
+use lab_core::version;
 
 pub use commands::staff::COMMANDS as STAFF_COMMANDS;
 use commands::{completions, new, real, replay, run, stress, update, watch};

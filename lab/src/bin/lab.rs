@@ -4,7 +4,7 @@
 use std::process::{Command, ExitCode};
 use std::{env, io};
 
-use lab_core::system::{become_program, exit};
+use lab::system::{become_program, exit};
 
 fn main() -> ExitCode {
     start().unwrap_or_else(|error| {

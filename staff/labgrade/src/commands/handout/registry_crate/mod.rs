@@ -87,6 +87,10 @@ fn merged_sources(package: &Files, crates: &Crates, directory: &str) -> io::Resu
         if inside.ends_with(".rs") {
             let mut source = paths::as_modules(text(package, name)?, own, &names)
                 .map_err(|error| io::Error::other(format!("{name}: {error}")))?;
+            let is_program = inside == "main.rs" || inside.starts_with("bin/");
+            if directory == COMMAND && is_program && source != text(package, name)? {
+                return Err(io::Error::other(format!("{name} is a program, so it may import only `lab`")));
+            }
             if directory == COMMAND && inside == "lib.rs" {
                 source.extend(crates.libraries.iter().map(|(name, directory)| {
                     format!(
