@@ -8,7 +8,7 @@
 //!
 //! **Why it is done this way.** The alternative is to record little, and to replay a failed run with more recording.
 //! But a failure in real time does not come back, and a run that has used up its time or memory should not be repeated.
-//! Recording costs little (a few percent, see `harness/failure-report/event-log.md`), since the oracles need the events
+//! Recording costs little (a few percent, see `make bench WHAT=recording`), since the oracles need the events
 //! anyway. Memory is bounded by limits on the number of events, log entries and lines.
 //!
 //! | type | what it is |
