@@ -20,8 +20,8 @@ jobs:
       # The grader's sandbox needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
-      # These build harness and suites once more, which does not fit the time of `.ci/run` on slow cores.
-      - run: make check ONLY="mutants solutions" SOLUTIONS=plain
+      # These do not fit the time of `.ci/run` on slow cores.
+      - run: make check ONLY="page mutants solutions" SOLUTIONS=plain NO_SKIP=1
   # Runs a lab on the three systems that students use: in virtual time on Linux, and in real time on the others, because
   # these runners have no container.
   systems:
